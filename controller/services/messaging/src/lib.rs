@@ -43,6 +43,15 @@ pub static SERVICE: Service = Service {
     timers: &[Timer::of::<MessageSweeper>(), Timer::of::<MessageMoveTask>(), Timer::of::<RequestPart>()],
     integration: Some(&sqs::metrics::Queues),
     described: &[sns::subscriptions::UNDELIVERED],
+    restrictions: &[
+        &sqs::refusals::ATTRIBUTE,
+        &sqs::refusals::EMPTY_ID,
+        &sqs::refusals::FIFO_BATCH,
+        &sqs::refusals::PURGE,
+        &sns::refusals::DEAD_LETTERS,
+        &sns::refusals::FIFO_BATCH,
+        &sns::refusals::TAGS,
+    ],
     resource_types: &[resource_types::TYPES],
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_STRICTER)
 };

@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use drydock_kit::pattern::millionths;
-use drydock_kit::{AwsError, Document, hex, refused};
+use drydock_kit::{AwsError, Document, SCHEMA_KEPT_DATA, hex, refused};
 use md5::{Digest as _, Md5};
 use serde_json::{Value, json};
 use sha2::Sha256;
 
+use crate::non_empty;
 use crate::proto::state::{MessagePayload, PayloadAttribute};
-use crate::{is_name, non_empty};
 
 /// Bytes of a message with its attributes, and of a batch.
 pub(crate) const BYTES_MAX: u64 = 1_024 * 1_024;
@@ -68,9 +68,14 @@ pub(crate) fn is_id(text: &str) -> bool {
 }
 
 /// Whether users can give an attribute this name.
-pub(crate) fn is_attribute_name(name: &str) -> bool {
+pub(crate) fn is_attribute_name(name: &str, schema: u32) -> bool {
+    // The Latin letters are listed, because Unicode's tables may differ between the compilers of two replicas.
+    let is_latin = |letter: char| schema >= SCHEMA_KEPT_DATA && matches!(letter, 'À'..='Ö' | 'Ø'..='ö' | 'ø'..='ɏ');
+    let is_allowed = |letter: char| letter.is_ascii_alphanumeric() || "-_".contains(letter) || is_latin(letter);
     let is_reserved = ["aws.", "amazon."].iter().any(|prefix| name.to_ascii_lowercase().starts_with(prefix));
-    name.len() <= NAME_BYTES_MAX && !is_reserved && name.split('.').all(|part| is_name(part, NAME_BYTES_MAX))
+    name.len() <= NAME_BYTES_MAX
+        && !is_reserved
+        && name.split('.').all(|part| !part.is_empty() && part.chars().all(is_allowed))
 }
 
 /// Reads a map of attributes from a request.

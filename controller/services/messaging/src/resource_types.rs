@@ -3,6 +3,8 @@
 use drydock_kit::resources::{ResourceType, Run, Step, items, text};
 use serde_json::{Value, json};
 
+use crate::sqs::refusals::{SETTLING_MS, is_recently_deleted};
+
 /// A queue's attributes, with the values that an update restores when the template drops them.
 const QUEUE: [(&str, &str); 13] = [
     ("ContentBasedDeduplication", "false"),
@@ -85,6 +87,7 @@ fn put_queue(run: &Run<'_>) -> Step {
     let (name, attributes) = name_and_attributes(run, "FifoQueue", &QUEUE);
     if run.is_new() {
         run.refuse_existing(|| run.read("sqs:GetQueueUrl", &json!({ "QueueName": name }), ""))?;
+        run.wait_until(!is_recently_deleted(&run.query, &name), 2 * SETTLING_MS, "the deletion of the earlier queue")?;
         run.created(
             run.call("sqs:CreateQueue", json!({ "QueueName": name, "Attributes": attributes }))?["QueueUrl"].take(),
             "QueueUrl",
@@ -92,10 +95,12 @@ fn put_queue(run: &Run<'_>) -> Step {
         run.set("Arn", run.arn("sqs", &name));
         run.set("QueueName", name);
     } else if !changed(run, &QUEUE).is_empty() {
-        run.call(
-            "sqs:SetQueueAttributes",
-            json!({ "QueueUrl": run.id(), "Attributes": changed(run, &QUEUE).into_iter().collect::<Value>() }),
-        )?;
+        let mut attributes: Value = changed(run, &QUEUE).into_iter().collect();
+        // The default of a dropped property must not contradict the queue's own key.
+        if run.has("KmsMasterKeyId") && !run.has("SqsManagedSseEnabled") {
+            attributes["SqsManagedSseEnabled"] = "false".into();
+        }
+        run.call("sqs:SetQueueAttributes", json!({ "QueueUrl": run.id(), "Attributes": attributes }))?;
     }
     run.retag(&json!({ "QueueUrl": run.id() }), ["sqs:TagQueue", "Tags"], ["sqs:UntagQueue", "TagKeys"], None)
 }

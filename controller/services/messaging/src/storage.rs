@@ -1,7 +1,7 @@
 //! What the queues and topics of a region share: the limits of the storage, the steady clock, sequence numbers, and the tokens that
 //! recognise a repeated request.
 
-use drydock_kit::{Apply, ClockShift, Document, Keys, Millis, Scope, State};
+use drydock_kit::{Apply, ClockShift, Document, Keys, Millis, Query, Scope, State};
 
 use crate::proto::state::{MessageStore, MessageSweeper, MessageToken};
 
@@ -89,6 +89,12 @@ pub(crate) fn has_room(state: &State, messages: u64, bytes: u64) -> bool {
 /// A token that hasn't expired at the steady time `now`.
 pub(crate) fn token(state: &State, scope: &Scope, name: &str, now: Millis) -> Option<MessageToken> {
     state.document::<MessageToken>(scope, name).filter(|token| token.expires_at > now)
+}
+
+/// How long ago a token was stored, unless it has expired.
+pub(crate) fn age_of_token(query: &Query<'_>, name: &str) -> Option<Millis> {
+    let now = steady(query.state, query.scope, query.now);
+    token(query.state, query.scope, name, now).map(|token| (now + TOKEN_MS).saturating_sub(token.expires_at))
 }
 
 pub(crate) fn remember(apply: &mut Apply<'_>, scope: &Scope, name: &str, token: MessageToken) {

@@ -59,7 +59,11 @@ pub(super) fn of_subscriptions(account: &Account<'_>, calls: &mut Vec<Call>) -> 
             }
             ("firehose", Some(role)) => {
                 calls.push(sns.assumes(&SUBSCRIBER, role));
-                calls.push(send(&Actor::role(account, &topic, role), &SUBSCRIBER, endpoint));
+                calls.push(send(
+                    &Actor::role(account, &topic, role).delivering(topic_arn, endpoint, ""),
+                    &SUBSCRIBER,
+                    endpoint,
+                ));
             }
             _ => {}
         }

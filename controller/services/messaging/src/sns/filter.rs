@@ -25,7 +25,7 @@ impl Filter {
         if policy.is_empty() {
             return Ok(None);
         }
-        let pattern = Pattern::parse(policy).map_err(|reason| invalid(format!("FilterPolicy: {reason}")))?;
+        let pattern = Pattern::literal(policy).map_err(|reason| invalid(format!("FilterPolicy: {reason}")))?;
         let (size, is_of_body) = (pattern.size(), scope == "MessageBody");
         if size.is_nested && !is_of_body {
             Err(invalid("Filter policy scope MessageAttributes does not support nested filter policy"))
@@ -35,6 +35,14 @@ impl Filter {
             Err(invalid("FilterPolicy: Filter policy is too complex"))
         } else {
             Ok((size.fields > 0).then_some(Self { pattern, is_of_body }))
+        }
+    }
+
+    /// The filter as the entries of a schema match it. A dot means nesting only in a message's body.
+    pub(super) fn in_schema(self, policy: &str, schema: u32) -> Self {
+        match self.is_of_body.then(|| Pattern::in_schema(policy, schema)) {
+            Some(Ok(pattern)) => Self { pattern, is_of_body: true },
+            _ => self,
         }
     }
 }

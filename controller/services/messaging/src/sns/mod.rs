@@ -3,6 +3,7 @@
 mod envelope;
 mod filter;
 mod publish;
+pub(crate) mod refusals;
 mod retries;
 pub(crate) mod subscriptions;
 mod topics;
@@ -68,7 +69,7 @@ pub(crate) static TABLE: Table = Table {
             ),
             of: Some(TOPIC),
             acts: true,
-            promises: "only the protocols `sqs`, `http` and `https` get messages",
+            promises: "only the protocols `sqs`, `lambda`, `firehose`, `http` and `https` get messages",
             ..Kind::PLAIN
         },
     ],

@@ -3,10 +3,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use drydock_kit::table::rows::{set, text};
 use drydock_kit::table::template::texts;
-use drydock_kit::table::{Answered, Members};
-use drydock_kit::{Apply, AwsError, Scope, functions, outbox, refused};
+use drydock_kit::table::{Answered, Members, write_by_name};
+use drydock_kit::{Apply, AwsError, SCHEMA_KEPT_DATA, Scope, functions, outbox, refused};
 use serde_json::{Value, json};
 
 use super::filter::{self, Filter};
@@ -19,6 +21,9 @@ use crate::sqs::send::Outgoing;
 use crate::sqs::store::Queue;
 use crate::{DENIED_ENDPOINTS, batch, non_empty, storage};
 
+pub(super) const LACKS_GROUP: &str = "The MessageGroupId parameter is required for FIFO topics";
+pub(super) const LACKS_DEDUPLICATION: &str =
+    "The topic should either have ContentBasedDeduplication enabled or MessageDeduplicationId provided explicitly";
 const SUBJECT_CHARS_MAX: usize = 100;
 /// Bytes that one request may copy for subscribers or compare with filter policies. A request that needs more would hold up the log,
 /// and is refused.
@@ -38,10 +43,10 @@ pub(super) struct Publication<'a> {
 }
 
 impl<'a> Publication<'a> {
-    fn read(topic: &Topic, given: &'a Members) -> Result<Self, AwsError> {
+    fn read(topic: &Topic, given: &'a Members, schema: u32) -> Result<Self, AwsError> {
         let body = non_empty(text(given, "Message")).ok_or_else(|| invalid("Empty message"))?.to_owned();
         let attributes = payload::read_attributes(given.get("MessageAttributes"))?;
-        let is_known = |name: &&String| payload::is_attribute_name(name.trim_start_matches("AWS."));
+        let is_known = |name: &&String| payload::is_attribute_name(name.trim_start_matches("AWS."), schema);
         if let Some(name) = attributes.keys().find(|name| !is_known(name)) {
             return Err(refused(
                 "InvalidParameterValueException",
@@ -68,16 +73,12 @@ impl<'a> Publication<'a> {
             (false, _) => {
                 return Err(invalid("MessageDeduplicationId Reason: The parameter is only valid for FIFO topics"));
             }
-            _ if group.is_none() => return Err(invalid("The MessageGroupId parameter is required for FIFO topics")),
+            _ if group.is_none() => return Err(invalid(LACKS_GROUP)),
             (_, Some(id)) => Some(id.to_owned()),
             _ if topic.attribute("ContentBasedDeduplication").eq_ignore_ascii_case("true") => {
                 Some(payload.content_id())
             }
-            _ => {
-                return Err(invalid(
-                    "The topic should either have ContentBasedDeduplication enabled or MessageDeduplicationId provided explicitly",
-                ));
-            }
+            _ => return Err(invalid(LACKS_DEDUPLICATION)),
         };
         let texts = if text(given, "MessageStructure") == "json" { structure(&payload.body)? } else { Members::new() };
         Ok(Self { id: String::new(), sequence: 0, subject, payload, texts, group, deduplication_id })
@@ -100,12 +101,13 @@ pub(super) fn one(apply: &mut Apply<'_>, given: &Members) -> Answered {
     let arn = non_empty(text(given, "TopicArn")).or(non_empty(text(given, "TargetArn")));
     let arn = arn.ok_or_else(|| invalid("TopicArn or TargetArn Reason: Drydock publishes only to topics"))?;
     let mut fan_out = FanOut::new(apply, arn, given)?;
-    fan_out.publish(apply, Publication::read(&fan_out.topic, given)?)
+    let message = Publication::read(&fan_out.topic, given, apply.schema)?;
+    fan_out.publish(apply, message)
 }
 
 pub(super) fn batch(apply: &mut Apply<'_>, given: &Members) -> Answered {
     let (mut fan_out, entries) = (FanOut::new(apply, text(given, "TopicArn"), given)?, batch::SNS.entries(given)?);
-    let messages: Vec<_> = entries.iter().map(|entry| Publication::read(&fan_out.topic, entry)).collect();
+    let messages: Vec<_> = entries.iter().map(|entry| Publication::read(&fan_out.topic, entry, apply.schema)).collect();
     if messages.iter().flatten().map(|message| message.payload.size()).sum::<u64>() > fan_out.topic.bytes_max() {
         let text = "The length of all the messages put together is more than the limit.";
         return Err(refused("BatchRequestTooLongException", text));
@@ -141,9 +143,17 @@ impl FanOut {
         let topic = Topic::open(apply.state, apply.scope, arn)?;
         let active = Subscription::of_topic(apply.state, apply.scope, arn).into_iter().filter(|one| {
             matches!(one.protocol(), "sqs" | "lambda")
+                || (one.protocol() == "firehose" && apply.schema >= SCHEMA_KEPT_DATA)
                 || (!one.is_pending() && one.confirmation(apply.state, apply.scope).is_some())
         });
-        let subscriptions = active.filter_map(|one| one.filter().ok().map(|filter| (one, filter))).collect();
+        let with_filter = |subscription: Subscription| {
+            let filter = subscription
+                .filter()
+                .ok()?
+                .map(|filter| filter.in_schema(subscription.attribute("FilterPolicy"), apply.schema));
+            Some((subscription, filter))
+        };
+        let subscriptions = active.filter_map(with_filter).collect();
         let denied = request.get(DENIED_ENDPOINTS).filter(|_| apply.state.settings().like_aws);
         let denied = texts(denied).into_iter().map(str::to_owned).collect();
         Ok(Self { topic, subscriptions, denied, work: 0 })
@@ -182,10 +192,7 @@ impl FanOut {
                     to.arn(),
                     envelope::notification_request(&self.topic, to, &message.id, payload.body),
                 );
-            } else if to.protocol() != "lambda"
-                || self.denied.contains(to.endpoint())
-                || functions::send_event(apply, to.endpoint(), &envelope::for_function(to, &payload.body)).is_err()
-            {
+            } else if self.denied.contains(to.endpoint()) || !hand_over(apply, to, &payload.body) {
                 enqueue(apply, to, &message, payload, &self.denied);
             }
         }
@@ -242,6 +249,21 @@ impl FanOut {
             return Err(outbox_is_full());
         }
         Ok(copies)
+    }
+}
+
+/// Gives a copy to a subscribed function or Firehose stream. Returns whether such a subscriber has taken it.
+fn hand_over(apply: &mut Apply<'_>, to: &Subscription, body: &str) -> bool {
+    match to.protocol() {
+        "lambda" => functions::send_event(apply, to.endpoint(), &envelope::for_function(to, body)).is_ok(),
+        "firehose" => {
+            let place = format!(":{}:{}:deliverystream/", apply.scope.region, apply.scope.account);
+            let Some((_, name)) = to.endpoint().split_once(&place) else { return false };
+            let request =
+                json!({ "DeliveryStreamName": name, "Record": { "Data": STANDARD.encode(format!("{body}\n")) } });
+            write_by_name(apply, "firehose", "PutRecord", &request.to_string()).is_ok()
+        }
+        _ => false,
     }
 }
 

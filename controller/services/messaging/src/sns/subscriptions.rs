@@ -112,7 +112,7 @@ impl Subscription {
     }
 }
 
-fn dead_letter_arn(policy: &str) -> Option<String> {
+pub(super) fn dead_letter_arn(policy: &str) -> Option<String> {
     let policy: Value = serde_json::from_str(policy).ok()?;
     policy["deadLetterTargetArn"].as_str().filter(|arn| is_arn_of("sqs", arn)).map(str::to_owned)
 }
@@ -271,8 +271,8 @@ fn describe(records: &Records<'_>, members: &Members) -> Entry {
         "lambda" if !records.state.has_function(records.scope, subscription.endpoint()) => {
             "its function doesn't exist in the topic's region"
         }
-        "sqs" | "lambda" | "http" | "https" => "",
-        _ => "messages are delivered only to queues, functions and HTTP endpoints",
+        "sqs" | "lambda" | "firehose" | "http" | "https" => "",
+        _ => "messages are delivered only to queues, functions, Firehose streams and HTTP endpoints",
     };
     let name = format!("{}/{}", name_in(topic_arn), subscription.protocol());
     Entry::new(&name, consequence, vec![Reference::Arn(topic_arn.to_owned())])

@@ -4,7 +4,7 @@
 use drydock_kit::table::rows::text;
 use drydock_kit::table::template::texts;
 use drydock_kit::table::{Members, Records};
-use drydock_kit::{AwsError, Millis, refused};
+use drydock_kit::{AwsError, Millis, SCHEMA_KEPT_DATA, refused};
 use drydock_model::arn::partition;
 use serde_json::Value;
 
@@ -132,7 +132,26 @@ pub(super) fn check(records: &Records<'_>, given: &mut Members) -> Result<(), Aw
             value.make_ascii_lowercase();
         }
     }
+    if records.state.schema() >= SCHEMA_KEPT_DATA
+        && given.contains_key("QueueUrl")
+        && let Some(Value::Object(changes)) = given.get_mut("Attributes")
+    {
+        follow_key(changes);
+    }
     Ok(())
+}
+
+/// A KMS key replaces SQS's own encryption, and the default reuse period ends with the key.
+fn follow_key(changes: &mut Members) {
+    match changes.get("KmsMasterKeyId").and_then(Value::as_str) {
+        Some("") if KEY_REUSE.parse(text(changes, KEY_REUSE.name)) == Some(KEY_REUSE.default) => {
+            changes.insert(KEY_REUSE.name.to_owned(), "".into());
+        }
+        Some("") | None => {}
+        Some(_) => {
+            changes.entry("SqsManagedSseEnabled").or_insert_with(|| "false".into());
+        }
+    }
 }
 
 fn check_redrive(records: &Records<'_>, source: &str, policy: &str) -> Result<(), &'static str> {
@@ -140,7 +159,7 @@ fn check_redrive(records: &Records<'_>, source: &str, policy: &str) -> Result<()
     let target = Queue::with_arn(records.state, scope, records.now, &redrive.target_arn);
     let target = target.ok_or("Dead letter target does not exist")?;
     let source_arn = format!("arn:{}:sqs:{}:{}:{source}", partition(&scope.region), scope.region, scope.account);
-    if target.name == source {
+    if target.name == source && records.state.schema() < SCHEMA_KEPT_DATA {
         Err("A queue can't be its own dead-letter queue")
     } else if target.is_fifo() != source.ends_with(".fifo") {
         Err("Dead-letter queue must be same type of queue as the source")

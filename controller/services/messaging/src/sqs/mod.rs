@@ -7,6 +7,7 @@ mod overview;
 mod queues;
 mod receipts;
 mod receive;
+pub(crate) mod refusals;
 pub(crate) mod send;
 pub(crate) mod shares;
 pub(crate) mod store;
@@ -66,25 +67,33 @@ pub(crate) static TABLE: Table = Table {
     operations: &[
         Operation::new("CreateQueue", Does::Apply(queues::create), QUEUE, URL)
             .formerly(Some(Does::Ensure))
+            .screened(refusals::screen_creation)
             .prepared(attributes::check),
         Operation::new("GetQueueUrl", Does::Get, QUEUE, URL),
         Operation::new("GetQueueAttributes", Does::Answer(queues::attributes), QUEUE, "{}")
-            .only("AttributeNames", "Attributes"),
-        Operation::new("SetQueueAttributes", Does::Change, QUEUE, "{}").prepared(attributes::check),
+            .only("AttributeNames", "Attributes")
+            .omitting(&["Attributes"]),
+        Operation::new("SetQueueAttributes", Does::Change, QUEUE, "{}")
+            .screened(refusals::screen_change)
+            .prepared(attributes::check),
         Operation::new("DeleteQueue", Does::Apply(queues::delete), QUEUE, "{}").formerly(Some(Does::Delete)),
         Operation::new("ListQueues", Does::List, QUEUE, r#"{ "QueueUrls": ["{QueueUrl}"] }"#)
-            .by(&[By::Begins("QueueNamePrefix", "QueueName")]),
+            .by(&[By::Begins("QueueNamePrefix", "QueueName")])
+            .omitting(&["QueueUrls"]),
         Operation::added("PurgeQueue", Does::Apply(queues::purge), QUEUE, "{}"),
         Operation::added("SendMessage", Does::Apply(send::one), QUEUE, "{}"),
-        Operation::added("SendMessageBatch", Does::Apply(send::batch), QUEUE, "{}"),
+        Operation::added("SendMessageBatch", Does::Apply(send::batch), QUEUE, "{}").omitting(RESULTS),
         Operation::added("ReceiveMessage", Does::Apply(receive::receive), QUEUE, "{}"),
         Operation::added("DeleteMessage", Does::Apply(receipts::delete), QUEUE, "{}"),
-        Operation::added("DeleteMessageBatch", Does::Apply(receipts::delete_batch), QUEUE, "{}"),
+        Operation::added("DeleteMessageBatch", Does::Apply(receipts::delete_batch), QUEUE, "{}").omitting(RESULTS),
         Operation::added("ChangeMessageVisibility", Does::Apply(receipts::change), QUEUE, "{}"),
-        Operation::added("ChangeMessageVisibilityBatch", Does::Apply(receipts::change_batch), QUEUE, "{}"),
+        Operation::added("ChangeMessageVisibilityBatch", Does::Apply(receipts::change_batch), QUEUE, "{}")
+            .omitting(RESULTS),
         Operation::added("StartMessageMoveTask", Does::Apply(moves::start), QUEUE, "{}"),
-        Operation::added("CancelMessageMoveTask", Does::Apply(moves::cancel), QUEUE, "{}"),
-        Operation::added("AddPermission", Does::Apply(queues::add_permission), QUEUE, "{}"),
+        Operation::added("CancelMessageMoveTask", Does::Apply(moves::cancel), QUEUE, "{}")
+            .screened(moves::screen_handle),
+        Operation::added("AddPermission", Does::Apply(queues::add_permission), QUEUE, "{}")
+            .screened(refusals::screen_permission),
         Operation::added("RemovePermission", Does::Apply(queues::remove_permission), QUEUE, "{}"),
         Operation::new("ListMessageMoveTasks", Does::Answer(moves::list), QUEUE, "{}"),
         Operation::new("ListDeadLetterSourceQueues", Does::Answer(queues::list_sources), QUEUE, "{}"),
@@ -92,7 +101,7 @@ pub(crate) static TABLE: Table = Table {
         Operation::added(sweeper::SWEEP, Does::Apply(sweeper::sweep), QUEUE, "{}").internal(),
         Operation::added(parts::ASSEMBLE, Does::Apply(parts::assemble), QUEUE, "{}").internal(),
         Operation::added(parts::DISCARD, Does::Apply(parts::discard), QUEUE, "{}").internal(),
-        Operation::new("ListQueueTags", Does::ListTags, QUEUE, r#"{ "Tags": "{tags}" }"#),
+        Operation::new("ListQueueTags", Does::ListTags, QUEUE, r#"{ "Tags": "{tags}" }"#).omitting(&["Tags"]),
         Operation::new("TagQueue", Does::Tag, QUEUE, "{}"),
         Operation::new("UntagQueue", Does::Untag, QUEUE, "{}"),
     ],
@@ -102,6 +111,7 @@ pub(crate) static TABLE: Table = Table {
     limit: "OverLimit",
 };
 
+const RESULTS: &[&str] = &["Failed"];
 const URL: &str = r#"{ "QueueUrl": "{QueueUrl}" }"#;
 
 fn invalid(text: impl Into<String>) -> AwsError {

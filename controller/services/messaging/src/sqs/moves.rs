@@ -95,6 +95,11 @@ fn running(apply: &Apply<'_>, given: &Members) -> Result<(String, MessageMoveTas
     name.zip(task.filter(|task| task.status == RUNNING)).ok_or_else(|| not_found("TaskHandle"))
 }
 
+pub(super) fn screen_handle(_: &Query<'_>, given: &Members) -> Result<(), AwsError> {
+    let is_handle = STANDARD.decode(text(given, "TaskHandle")).is_ok_and(|name| name.is_ascii());
+    if is_handle { Ok(()) } else { Err(invalid("Value for parameter TaskHandle is invalid.")) }
+}
+
 pub(super) fn cancel(apply: &mut Apply<'_>, given: &Members) -> Answered {
     let (name, mut task) = running(apply, given)?;
     task.status = "CANCELLED".to_owned();

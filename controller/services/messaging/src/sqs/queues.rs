@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use super::attributes::{Redrive, SIZE};
 use super::store::Queue;
-use super::{QUEUE, TABLE, URL, invalid_value, missing_parameter};
+use super::{QUEUE, TABLE, URL, invalid_value, missing_parameter, refusals};
 use crate::proto::state::MessageMoveTask;
 use crate::{ORIGIN, is_name, ordered};
 
@@ -46,12 +46,15 @@ pub(super) fn delete(apply: &mut Apply<'_>, given: &Members) -> Answered {
     for name in apply.state.names_of::<MessageMoveTask>(apply.scope, &format!("{}/", queue.name), |_| true) {
         apply.remove_document::<MessageMoveTask>(apply.scope, &name);
     }
+    refusals::note_deletion(apply, &queue.name);
     queue.purge(apply);
     Ok(Members::new())
 }
 
 pub(super) fn purge(apply: &mut Apply<'_>, given: &Members) -> Answered {
-    Queue::of(apply, given)?.purge(apply);
+    let queue = Queue::of(apply, given)?;
+    refusals::note_purge(apply, &queue);
+    queue.purge(apply);
     Ok(Members::new())
 }
 

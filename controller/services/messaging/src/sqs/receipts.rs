@@ -2,7 +2,7 @@
 
 use drydock_kit::table::rows::text;
 use drydock_kit::table::{Answered, Members};
-use drydock_kit::{Apply, AwsError, State, refused};
+use drydock_kit::{Apply, AwsError, SCHEMA_KEPT_DATA, refused};
 
 use super::attributes::VISIBILITY;
 use super::store::Queue;
@@ -18,13 +18,19 @@ pub(super) fn handle(queue: &Queue<'_>, name: &str, receive_count: u64) -> Strin
 }
 
 /// The message of a request's handle, unless the message is gone, and whether the handle is from the latest receive.
-fn find(state: &State, queue: &Queue<'_>, given: &Members) -> Result<Option<(QueuedMessage, bool)>, AwsError> {
+fn find(apply: &Apply<'_>, queue: &Queue<'_>, given: &Members) -> Result<Option<(QueuedMessage, bool)>, AwsError> {
     let mut parts = text(given, HANDLE).split('-');
     let parsed = parts.next().zip(parts.next().and_then(|count| count.parse().ok()));
     let parsed = parsed.filter(|(name, count)| handle(queue, name, *count) == text(given, HANDLE));
-    let (name, count) =
-        parsed.ok_or_else(|| refused("ReceiptHandleIsInvalid", "The input receipt handle is invalid."))?;
-    let message = state.document::<QueuedMessage>(queue.scope, name).filter(|one| one.queue == queue.contents.id);
+    let (name, count) = parsed.ok_or_else(|| {
+        let message = if apply.schema >= SCHEMA_KEPT_DATA {
+            format!("The input receipt handle \"{:.256}\" is not a valid receipt handle.", text(given, HANDLE))
+        } else {
+            "The input receipt handle is invalid.".to_owned()
+        };
+        refused("ReceiptHandleIsInvalid", message)
+    })?;
+    let message = apply.state.document::<QueuedMessage>(queue.scope, name).filter(|one| one.queue == queue.contents.id);
     Ok(message.map(|message| {
         let is_latest = message.receive_count == count;
         (message, is_latest)
@@ -32,7 +38,7 @@ fn find(state: &State, queue: &Queue<'_>, given: &Members) -> Result<Option<(Que
 }
 
 fn delete_in(apply: &mut Apply<'_>, queue: &mut Queue<'_>, given: &Members) -> Answered {
-    match find(apply.state, queue, given)? {
+    match find(apply, queue, given)? {
         Some((message, is_latest)) if queue.is_fifo() && !(is_latest && message.visible_at > queue.now) => {
             return Err(invalid_value(HANDLE, text(given, HANDLE), "The receipt handle has expired"));
         }
@@ -45,11 +51,13 @@ fn delete_in(apply: &mut Apply<'_>, queue: &mut Queue<'_>, given: &Members) -> A
 fn change_in(apply: &mut Apply<'_>, queue: &mut Queue<'_>, given: &Members) -> Answered {
     let seconds = number_within(given, VISIBILITY.name, 0, VISIBILITY.max)?;
     let seconds = seconds.ok_or_else(|| missing_parameter(VISIBILITY.name))?;
-    let Some((mut message, true)) = find(apply.state, queue, given)? else {
+    // A standard queue takes a late heartbeat: any handle of the message works, even after its timeout.
+    let takes_late = !queue.is_fifo() && apply.schema >= SCHEMA_KEPT_DATA;
+    let Some((mut message, _)) = find(apply, queue, given)?.filter(|(_, is_latest)| *is_latest || takes_late) else {
         let reason = "Message does not exist or is not available for visibility timeout change";
         return Err(invalid_value(HANDLE, text(given, HANDLE), reason));
     };
-    let Some(received_at) = message.received_at.filter(|_| message.visible_at > queue.now) else {
+    let Some(received_at) = message.received_at.filter(|_| takes_late || message.visible_at > queue.now) else {
         return Err(refused("MessageNotInflight", "The specified message isn't in flight."));
     };
     if queue.now.saturating_sub(received_at) / 1_000 + seconds > VISIBILITY.max {

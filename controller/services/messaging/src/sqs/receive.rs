@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use super::attributes::{Redrive, VISIBILITY, WAIT};
 use super::store::Queue;
-use super::{number_within, receipts, send};
+use super::{invalid_value, number_within, receipts, send};
 use crate::proto::state::{MessagePayload, MessageToken, QueuedMessage};
 use crate::{non_empty, payload, storage};
 
@@ -46,6 +46,17 @@ impl<'a> Receive<'a> {
     /// # Errors
     /// The queue doesn't exist, or a parameter is invalid.
     pub fn new(state: &State, scope: &'a Scope, now: Millis, given: &Members) -> Result<Self, AwsError> {
+        if let Some(wait) =
+            given.get("WaitTimeSeconds").filter(|wait| wait.as_u64().is_none_or(|seconds| seconds > WAIT.max))
+        {
+            let reason = format!("Must be >= 0 and <= {}, if provided", WAIT.max);
+            return Err(invalid_value("WaitTimeSeconds", &wait.to_string(), &reason));
+        }
+        Self::in_entry(state, scope, now, given)
+    }
+
+    /// Like [`Self::new`], with the messages of released entries.
+    fn in_entry(state: &State, scope: &'a Scope, now: Millis, given: &Members) -> Result<Self, AwsError> {
         let queue = Queue::open(state, scope, now, given)?;
         let max = number_within(given, "MaxNumberOfMessages", 1, MESSAGES_MAX)?;
         let wait = number_within(given, "WaitTimeSeconds", 0, WAIT.max)?;
@@ -152,7 +163,7 @@ impl<'a> Receive<'a> {
 }
 
 pub(super) fn receive(apply: &mut Apply<'_>, given: &Members) -> Answered {
-    let mut receive = Receive::new(apply.state, apply.scope, apply.now, given)?;
+    let mut receive = Receive::in_entry(apply.state, apply.scope, apply.now, given)?;
     let received = match receive.earlier(apply.state) {
         Some(mut messages) => {
             messages.iter_mut().for_each(|message| receive.hide(apply, message));

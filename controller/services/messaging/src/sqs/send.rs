@@ -2,7 +2,7 @@
 
 use drydock_kit::table::rows::{set, text};
 use drydock_kit::table::{Answered, Members};
-use drydock_kit::{Apply, AwsError, refused};
+use drydock_kit::{Apply, AwsError, SCHEMA_KEPT_DATA, refused};
 use serde_json::json;
 
 use super::attributes::{DELAY, SIZE};
@@ -28,25 +28,35 @@ pub(crate) struct Outgoing<'a> {
 
 pub(super) fn one(apply: &mut Apply<'_>, given: &Members) -> Answered {
     let mut queue = Queue::of(apply, given)?;
-    respond(apply, &mut queue, read(given)?)
+    let message = read(given, apply.schema)?;
+    respond(apply, &mut queue, message)
 }
 
 pub(super) fn batch(apply: &mut Apply<'_>, given: &Members) -> Answered {
     let mut queue = Queue::of(apply, given)?;
     let entries = batch::SQS.entries(given)?;
-    let messages: Vec<_> = entries.iter().map(|entry| read(entry)).collect();
+    let messages: Vec<_> = entries.iter().map(|entry| read(entry, apply.schema)).collect();
     let bytes: u64 = messages.iter().flatten().map(|(message, _)| message.payload.size()).sum();
     if bytes > BYTES_MAX {
         let text = format!("Batch requests cannot be longer than {BYTES_MAX} bytes. You have sent {bytes} bytes.");
         return Err(refused("BatchRequestTooLong", text));
     }
-    Ok(batch::response(&entries, messages.into_iter().map(|message| respond(apply, &mut queue, message?))))
+    let results = messages.into_iter().map(|message| {
+        respond(apply, &mut queue, message?).map_err(|mut error| {
+            // AWS words this error differently in a batch.
+            if apply.schema >= SCHEMA_KEPT_DATA {
+                error.message = error.message.replace("parameters are invalid", "parameters cannot be validated");
+            }
+            error
+        })
+    });
+    Ok(batch::response(&entries, results))
 }
 
 /// The message in a request, and the digest of its system attributes.
-fn read(given: &Members) -> Result<(Outgoing<'_>, Option<String>), AwsError> {
+fn read(given: &Members, schema: u32) -> Result<(Outgoing<'_>, Option<String>), AwsError> {
     let attributes = payload::read_attributes(given.get("MessageAttributes"))?;
-    if let Some(name) = attributes.keys().find(|name| !payload::is_attribute_name(name)) {
+    if let Some(name) = attributes.keys().find(|name| !payload::is_attribute_name(name, schema)) {
         return Err(invalid(format!(
             "Message (user) attribute name '{name:.256}' is reserved or has invalid characters."
         )));
@@ -71,12 +81,23 @@ fn read(given: &Members) -> Result<(Outgoing<'_>, Option<String>), AwsError> {
 /// An optional parameter with the form of a group id.
 pub(super) fn read_id<'a>(given: &'a Members, name: &str) -> Result<Option<&'a str>, AwsError> {
     match non_empty(text(given, name)) {
-        Some(id) if !payload::is_id(id) => {
-            let reason = format!("{name} can only include alphanumeric and punctuation characters. 1 to 128 in length");
-            Err(invalid_value(name, id, &reason))
-        }
+        Some(id) if !payload::is_id(id) => Err(invalid_id(name, id)),
         id => Ok(id),
     }
+}
+
+pub(super) fn invalid_id(name: &str, id: &str) -> AwsError {
+    invalid_value(
+        name,
+        id,
+        &format!("{name} can only include alphanumeric and punctuation characters. 1 to 128 in length"),
+    )
+}
+
+pub(super) fn lacks_deduplication() -> AwsError {
+    invalid(
+        "The queue should either have ContentBasedDeduplication enabled or MessageDeduplicationId provided explicitly",
+    )
 }
 
 fn respond(
@@ -174,9 +195,7 @@ impl Queue<'_> {
             (_, Some(delay @ 1..)) => unsuitable(DELAY.name, &delay.to_string()),
             (Some(id), _) => Ok(id.to_owned()),
             _ if self.attribute("ContentBasedDeduplication") == "true" => Ok(message.payload.content_id()),
-            _ => Err(invalid(
-                "The queue should either have ContentBasedDeduplication enabled or MessageDeduplicationId provided explicitly",
-            )),
+            _ => Err(lacks_deduplication()),
         }
     }
 }

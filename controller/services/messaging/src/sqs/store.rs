@@ -3,7 +3,7 @@
 
 use drydock_kit::table::rows::{set, text};
 use drydock_kit::table::{Members, Records};
-use drydock_kit::{Apply, AwsError, Document, Keys, Millis, Scope, State};
+use drydock_kit::{Apply, AwsError, Document, Keys, Millis, SCHEMA_KEPT_DATA, Scope, State};
 use serde_json::{Value, json};
 
 use super::{QUEUE, TABLE};
@@ -114,6 +114,9 @@ impl<'a> Queue<'a> {
     pub(super) fn next(&self, state: &State, taken: &[QueuedMessage]) -> Option<QueuedMessage> {
         let mut ready = self.schedule(state).take_while(|(at, _)| *at <= self.now).map(|(_, name)| name);
         if !self.is_fifo() {
+            if let Some(message) = self.overdue(state) {
+                return Some(message);
+            }
             return state.document(self.scope, ready.find(|name| taken.iter().all(|other| other.name() != *name))?);
         }
         let successor = taken
@@ -122,6 +125,17 @@ impl<'a> Queue<'a> {
         successor.filter(|message| message.visible_at <= self.now).or_else(|| {
             self.group(state, ready.find(|key| taken.iter().all(|other| other.group_key() != *key))?).next()
         })
+    }
+
+    /// The oldest message, if its visibility timeout has ended. It doesn't wait behind the messages that arrived in the meantime. A
+    /// message that was received with a timeout of zero does wait, or else a client could never see the others.
+    fn overdue(&self, state: &State) -> Option<QueuedMessage> {
+        if state.schema() < SCHEMA_KEPT_DATA {
+            return None;
+        }
+        let oldest = self.oldest(state)?;
+        let was_hidden = oldest.received_at.is_some_and(|received_at| received_at + 1_000 <= oldest.visible_at);
+        (was_hidden && oldest.visible_at <= self.now).then_some(oldest)
     }
 
     fn group<'s>(&self, state: &'s State, key: &str) -> impl Iterator<Item = QueuedMessage> + use<'s, 'a> {
@@ -207,7 +221,8 @@ impl<'a> Queue<'a> {
         });
     }
 
-    /// A receive always takes a group's first messages, so only the first ten can be in flight, however long the group is.
+    /// A group is ready when its first message is visible. In released schemas it also waits for its other messages in flight, of which
+    /// there are at most nine.
     fn update_group(&self, apply: &mut Apply<'_>, message: &QueuedMessage) {
         if !message.is_fifo {
             return;
@@ -216,7 +231,8 @@ impl<'a> Queue<'a> {
         let group = {
             let mut messages = self.group(apply.state, &key);
             messages.next().map(|first| {
-                let received = messages.take_while(|other| other.received_at.is_some());
+                let received =
+                    messages.take_while(|other| apply.schema < SCHEMA_KEPT_DATA && other.received_at.is_some());
                 let ready_at = received.map(|other| other.visible_at).fold(first.visible_at, Millis::max);
                 MessageGroup { queue: first.queue, ready_at, first_sequence: first.sequence }
             })
