@@ -100,6 +100,14 @@ impl Address {
         }
     }
 
+    /// Whether a GET has a form in its query. It must be signed in a header, because any page can make a browser fetch a URL.
+    pub(super) fn is_asked_in_query(&self, uri: &Uri, headers: &HeaderMap) -> bool {
+        matches!(self.protocol, Protocol::Query | Protocol::Ec2)
+            && uri.query().is_some()
+            && scope::service(headers).is_some()
+            && self.is_asked(&Method::POST, uri.path())
+    }
+
     /// The queue's name in a request that is sent to a queue's URL, as some clients of SQS do.
     fn queue_in<'a>(&self, path: &'a str) -> Option<&'a str> {
         self.service.as_ref().ok().filter(|service| service.signing == "sqs")?;
@@ -107,8 +115,11 @@ impl Address {
         name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte)).then_some(name)
     }
 
-    /// The body, with the QueueUrl that a form may leave out if it is sent to that URL.
-    pub(super) fn parameters<'a>(&self, uri: &Uri, body: &'a [u8]) -> Cow<'a, [u8]> {
+    /// The body or a form's query, with the QueueUrl that a form may leave out if it is sent to that URL.
+    pub(super) fn parameters<'a>(&self, uri: &'a Uri, body: &'a [u8]) -> Cow<'a, [u8]> {
+        let in_query =
+            uri.query().filter(|_| body.is_empty() && matches!(self.protocol, Protocol::Query | Protocol::Ec2));
+        let body = in_query.map_or(body, str::as_bytes);
         let has_url = || body.split(|byte| *byte == b'&').any(|pair| pair.starts_with(b"QueueUrl="));
         match self.queue_in(uri.path()).filter(|_| self.protocol == Protocol::Query && !has_url()) {
             Some(name) => [body, b"&QueueUrl=", name.as_bytes()].concat().into(),

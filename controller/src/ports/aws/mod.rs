@@ -211,8 +211,11 @@ async fn any(State(port): State<Port>, request: Request) -> Response {
     }
     let (id, begun) = (request_id(&port.core), Instant::now());
     let mut address = Address::of(&head.method, &head.uri, &head.headers);
+    let is_in_query = head.method == Method::GET && address.is_asked_in_query(&head.uri, &head.headers);
     let answered = match (&head.method, head.uri.path()) {
-        (method, path) if address.is_asked(method, path) => answer(&port, &mut address, &head, body, &id).await,
+        (method, path) if is_in_query || address.is_asked(method, path) => {
+            answer(&port, &mut address, &head, body, &id).await
+        }
         (&Method::GET, AGENT_PATH) => Err(Failure::no_foreign_agent()),
         (method, path) => Err(Failure::no_such_path(method.as_str(), path)),
     };
