@@ -147,7 +147,8 @@ fn rule(records: &Records<'_>, fields: &Members) -> Entry {
     let pattern: Value = serde_json::from_str(fields.text("EventPattern")).unwrap_or_default();
     let is_silent = |source: &str| {
         source.strip_prefix("aws.").is_some_and(|name| {
-            !["ecs", "cloudwatch", "application-autoscaling", "states", "codebuild"].contains(&name)
+            !["ecs", "cloudwatch", "application-autoscaling", "states", "codebuild", "codepipeline", "ecr", "s3"]
+                .contains(&name)
         })
     };
     let sources = pattern.list("source");

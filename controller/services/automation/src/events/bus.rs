@@ -155,7 +155,7 @@ fn trigger(apply: &mut Apply<'_>, cause: Cause<'_>, event: &Value) {
     let (prefix, scope) = (targets_of(cause.trigger), apply.scope);
     for (name, target) in apply.cached(&prefix, |state| resource::load_all(state, scope, &prefix)).iter() {
         let input = match is_allowed {
-            true => input::for_target(target, event, cause.arn, apply.now),
+            true => input::for_target(target, event, cause.arn, apply),
             false => Err("The rule was skipped, because it keeps triggering itself.".to_owned()),
         };
         apply.fan_out += 1;

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use drydock_kit::Millis;
+use drydock_kit::{Apply, SCHEMA_KEPT_DATA};
 use serde_json::{Value, json};
 
 use crate::resource::{Fields as _, ISO, first_problem, format_time, render};
@@ -52,7 +52,7 @@ pub(super) fn check(target: &Value) -> Result<(), String> {
     let unknown =
         template.match_indices('<').filter_map(|(at, _)| placeholder(&template[at..])).find(|name| !is_known(name));
     let is_broken = template.trim_start().starts_with('{')
-        && fill(template, |_| None).is_ok_and(|text| text.parse::<Value>().is_err());
+        && fill(template, false, |_| None).is_ok_and(|text| text.parse::<Value>().is_err());
     first_problem(&[
         (is_broken, &format!("Invalid InputTemplate for target {id}: the template isn't JSON.")),
         (forms > 1, &format!("Only one of Input, InputPath, or InputTransformer must be provided for target {id}.")),
@@ -72,7 +72,7 @@ pub(super) fn check(target: &Value) -> Result<(), String> {
     ])
 }
 
-pub(super) fn for_target(target: &Value, event: &Value, rule_arn: &str, now: Millis) -> Result<String, String> {
+pub(super) fn for_target(target: &Value, event: &Value, rule_arn: &str, apply: &Apply<'_>) -> Result<String, String> {
     let transformer = &target["InputTransformer"];
     if let Some(constant) = target["Input"].as_str() {
         return Ok(constant.to_owned());
@@ -81,18 +81,28 @@ pub(super) fn for_target(target: &Value, event: &Value, rule_arn: &str, now: Mil
         return Ok(at_path(event, target["InputPath"].as_str().unwrap_or("$"))
             .map_or_else(|| "{}".to_owned(), |part| part.to_string()));
     }
-    fill(transformer.text("InputTemplate"), |name| match name.strip_prefix("aws.events.") {
+    let template = transformer.text("InputTemplate");
+    let is_strict = apply.state.settings().like_aws && template.trim_start().starts_with('{');
+    // In this one variable, AWS spells the type differently.
+    let respelled = |(name, value): (String, Value)| match name.as_str() {
+        "detail-type" if apply.schema >= SCHEMA_KEPT_DATA => ("detailType".to_owned(), value),
+        _ => (name, value),
+    };
+    fill(template, is_strict, |name| match name.strip_prefix("aws.events.") {
         Some("rule-arn") => Some(json!(rule_arn)),
         Some("rule-name") => Some(json!(super::last(rule_arn))),
-        Some("event.ingestion-time") => Some(json!(format_time(ISO, now))),
-        Some("event") => Some(event.as_object()?.clone().into_iter().filter(|(name, _)| name != "detail").collect()),
+        Some("event.ingestion-time") => Some(json!(format_time(ISO, apply.now))),
+        Some("event") => {
+            Some(event.as_object()?.clone().into_iter().filter(|(name, _)| name != "detail").map(respelled).collect())
+        }
         Some(_) => Some(event.clone()),
         None => at_path(event, transformer["InputPathsMap"].text(name)).map(Cow::into_owned),
     })
 }
 
 /// Replaces the placeholders. Values are always escaped, so an event can't change the structure of the input.
-fn fill(template: &str, value_of: impl Fn(&str) -> Option<Value>) -> Result<String, String> {
+/// With `is_strict`, a value whose own quotes would end a string fails, as it does in a JSON template on AWS.
+fn fill(template: &str, is_strict: bool, value_of: impl Fn(&str) -> Option<Value>) -> Result<String, String> {
     let (mut filled, mut rest, mut in_string, mut is_escaped) = (String::new(), template, false, false);
     while let Some(letter) = rest.chars().next() {
         let Some(name) = placeholder(rest).filter(|_| !is_escaped) else {
@@ -104,6 +114,11 @@ fn fill(template: &str, value_of: impl Fn(&str) -> Option<Value>) -> Result<Stri
         };
         rest = &rest[name.len() + 2..];
         let value = value_of(name).unwrap_or(json!(""));
+        if in_string && is_strict && !value.is_string() && value.to_string().contains('"') {
+            return Err(format!(
+                "The transformed input isn't JSON, because <{name}> is an object or an array within quotes."
+            ));
+        }
         if in_string {
             // As on AWS, an object within a string loses its quotes.
             let quoted = if value.is_string() { value } else { json!(render(value).replace('"', "")) }.to_string();

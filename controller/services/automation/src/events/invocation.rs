@@ -91,7 +91,7 @@ pub(crate) fn keep_trigger(apply: &mut Apply<'_>, name: &str, exists: bool) {
     }
 }
 
-/// Calls SQS or SNS without rendering and parsing the request.
+/// Calls another service's table without rendering and parsing the request.
 fn send(apply: &mut Apply<'_>, service: &str, operation: &str, request: &Value) -> Answered {
     let found = Registry::of(apply.state)
         .table(service)
@@ -165,7 +165,9 @@ impl Invocation {
     ) -> Result<bool, Refusal> {
         let unsupported =
             || refusal("NO_RESOURCE", "Drydock can't invoke a target of this kind, or in another region or account.");
-        let kind = Kind::of(target.text("Arn"), apply.scope).ok_or_else(unsupported)?;
+        let kind = Kind::of(target.text("Arn"), apply.scope)
+            .filter(|kind| kind.is_released() || apply.schema >= SCHEMA_KEPT_DATA);
+        let kind = kind.ok_or_else(unsupported)?;
         let is_immediate = kind.immediate_action().is_some_and(|action| self.clear_delivery(apply, action));
         let (service, operation, request) = match &kind {
             Kind::Bus(bus) if is_immediate => return self.forward(apply, bus, event).map(|()| true),
@@ -187,6 +189,9 @@ impl Invocation {
             Kind::StateMachine => {
                 ("stepfunctions", "StartExecution", json!({ "stateMachineArn": self.target_arn, "input": input }))
             }
+            Kind::Stream => ("kinesis", "PutRecord", targets::put_into_stream(target, cause, input, event)),
+            Kind::DeliveryStream(name) => ("firehose", "PutRecord", targets::put_into_delivery_stream(name, input)),
+            Kind::Pipeline(name) => ("codepipeline", "StartPipelineExecution", targets::start_pipeline(name, input)),
             Kind::Task if overlaps(apply, cause, target) => {
                 return Err(refusal("SKIPPED", "The run was skipped, because the previous task is still there."));
             }
@@ -210,7 +215,9 @@ impl Invocation {
         };
         let result = match kind {
             _ if !is_immediate => Ok(false),
-            Kind::Queue(_) | Kind::Topic => send(apply, service, operation, &request).map(|_| true),
+            Kind::Queue(_) | Kind::Topic | Kind::Stream | Kind::DeliveryStream(_) => {
+                send(apply, service, operation, &request).map(|_| true)
+            }
             Kind::Function => functions::send_event(apply, &self.target_arn, input).map(|()| true),
             _ => Ok(false),
         };
@@ -287,11 +294,19 @@ impl Invocation {
     }
 
     fn retry_or_fail(mut self, apply: &mut Apply<'_>, why: &Refusal) {
-        let is_temporary =
-            ["Throttl", "Unavailable", "OverLimit", "Server", "Capacity", "TooManyRequests", "ExecutionLimit"]
-                .iter()
-                .any(|word| why.exception.contains(word))
-                || why.message.contains("No Container Instances");
+        let is_temporary = [
+            "Throttl",
+            "Unavailable",
+            "OverLimit",
+            "Server",
+            "Capacity",
+            "TooManyRequests",
+            "ExecutionLimit",
+            "Throughput",
+        ]
+        .iter()
+        .any(|word| why.exception.contains(word))
+            || why.message.contains("No Container Instances");
         self.next_at = apply.now + apply.state.settings().shortened((1_000 << self.retries.min(16)).min(RETRY_MAX_MS));
         if !is_temporary {
             self.fail(apply, why, None);

@@ -1,12 +1,14 @@
 //! EventBridge's table: event buses, rules and their targets.
 
 mod bus;
+mod diagnosis;
 mod input;
 mod invocation;
 mod loops;
 mod permissions;
 mod policies;
 mod rules;
+mod tags;
 mod targets;
 
 pub(crate) use bus::{announce, envelope, fire_rule, publish_from_ecs};
@@ -15,7 +17,7 @@ use drydock_kit::{AwsError, Protocol, SCHEMA_KEPT_DATA};
 pub(crate) use invocation::{Cause, invoke, keep_trigger, measure, update_trigger};
 pub(crate) use loops::problems;
 pub(crate) use policies::STATEMENT;
-pub(crate) use rules::{RULES, follow, is_name, targets_of};
+pub(crate) use rules::{MISSING_BUS, PATTERN, RULES, follow, is_name, targets_of};
 use serde_json::{Value, json};
 pub(crate) use targets::{Kind as TargetKind, check as check_target};
 
@@ -57,7 +59,7 @@ pub(crate) static TABLE: Table = Table {
             makes_calls: true,
             holds: Some(("ValidationException", "Rule can't be deleted since it has targets.")),
             acts: true,
-            promises: "tasks, queues, topics, functions, state machines, log groups and buses are invoked; any other target is only stored",
+            promises: "tasks, queues, topics, functions, state machines, streams, pipelines, log groups and buses are invoked; any other target is only stored",
             ..Kind::PLAIN
         },
         Kind {
@@ -70,6 +72,7 @@ pub(crate) static TABLE: Table = Table {
             missing: ("ResourceNotFoundException", "Event bus {key} does not exist."),
             exists: ("ResourceAlreadyExistsException", "Event bus {Name} already exists."),
             acts: true,
+            built_in: |records| vec![rules::default_bus(records)],
             promises: "it carries events; its encryption and logging are only stored",
             ..Kind::PLAIN
         },
@@ -89,8 +92,9 @@ pub(crate) static TABLE: Table = Table {
         },
     ],
     operations: &[
-        Operation::added("CreateEventBus", Does::Create, BUS, r#"{ "EventBusArn": "{Arn}" }"#)
-            .prepared(rules::check_new_bus),
+        Operation::added("CreateEventBus", Does::Create, BUS, NEW_BUS)
+            .prepared(rules::check_new_bus)
+            .since(SCHEMA_KEPT_DATA, Some(&RELEASED_CREATE_BUS)),
         Operation::new("DescribeEventBus", Does::Answer(rules::describe_bus), BUS, "{}"),
         Operation::new("ListEventBuses", Does::Answer(rules::list_buses), BUS, "{}"),
         Operation::added("UpdateEventBus", Does::Change, BUS, WHOLE),
@@ -117,6 +121,7 @@ pub(crate) static TABLE: Table = Table {
         Operation::new("DeleteRule", Does::Forget, RULE, "{}").then(rules::changed),
         Operation::new("PutTargets", Does::Put, TARGET, NONE_FAILED)
             .each("Targets", "Id")
+            .screened(rules::screen_targets)
             .prepared(rules::check_targets)
             .then(rules::target_changed),
         Operation::new("ListTargetsByRule", Does::List, TARGET, r#"{ "Targets": ["{*}"] }"#).by(&[By::Owner]),
@@ -141,9 +146,11 @@ pub(crate) static TABLE: Table = Table {
             By::Is("EventSourceArn", "EventSourceArn"),
             By::Is("State", "State"),
         ]),
-        Operation::new("ListTagsForResource", Does::ListTags, "", r#"{ "Tags": "{tags}" }"#),
-        Operation::new("TagResource", Does::Tag, "", "{}"),
-        Operation::new("UntagResource", Does::Untag, "", "{}"),
+        Operation::new("ListTagsForResource", Does::ListTags, "", r#"{ "Tags": "{tags}" }"#)
+            .prepared(|records, given| tags::has_row(records, given).map(drop)),
+        Operation::new("TagResource", Does::Decide(tags::add), "", "{}").since(SCHEMA_KEPT_DATA, Some(&tags::TAG)),
+        Operation::new("UntagResource", Does::Decide(tags::remove), "", "{}")
+            .since(SCHEMA_KEPT_DATA, Some(&tags::UNTAG)),
     ],
     tagging: Tagging {
         arn: "ResourceARN",
@@ -156,6 +163,13 @@ pub(crate) static TABLE: Table = Table {
     limit: "LimitExceededException",
 };
 
+const RELEASED_CREATE_BUS: Operation =
+    Operation::added("CreateEventBus", Does::Create, BUS, r#"{ "EventBusArn": "{Arn}" }"#)
+        .prepared(rules::check_new_bus);
+const NEW_BUS: &str = r#"{
+    "EventBusArn": "{Arn}", "Description": "{Description}", "KmsKeyIdentifier": "{KmsKeyIdentifier}",
+    "DeadLetterConfig": "{DeadLetterConfig}", "LogConfig": "{LogConfig}"
+}"#;
 const NONE_FAILED: &str = r#"{ "FailedEntryCount": 0, "FailedEntries": [] }"#;
 
 /// What an ARN ends with.

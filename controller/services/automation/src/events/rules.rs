@@ -3,10 +3,10 @@
 use drydock_kit::pattern::Pattern;
 use drydock_kit::table::rows::set;
 use drydock_kit::table::{Answered, Changed, Members, Record, Records, reads};
-use drydock_kit::{Apply, AwsError, refused};
+use drydock_kit::{Apply, AwsError, Concern, Query, Restriction, SCHEMA_KEPT_DATA, Violations, refused};
 use serde_json::{Value, json};
 
-use super::{BUS, DEFAULT_BUS, RULE, last, policies, targets};
+use super::{BUS, DEFAULT_BUS, RULE, diagnosis, last, policies, targets};
 use crate::calendar::{Expression, has_six_fields};
 use crate::proto::state::{Timetable, Trigger};
 use crate::resource::{self, Fields as _, first_problem};
@@ -19,6 +19,29 @@ const TARGETS: &str = "events/target/";
 const TARGETS_MAX: usize = 5;
 /// Characters of a pattern. More are refused.
 const PATTERN_CHARS_MAX: usize = 4_096;
+
+pub(crate) static PATTERN: Restriction = Restriction {
+    name: "events-pattern",
+    operations: &["events:PutRule", "events:TestEventPattern"],
+    resource_type: "AWS::Events::Rule",
+    resource: |_, request| Some(request["Name"].as_str().unwrap_or("(tested pattern)").to_owned()),
+    judge: |_, request| explain(request.text("EventPattern")).map_or(Ok(()), Err),
+    concerns: Concern::Request,
+    stands: |_, _| true,
+};
+pub(crate) static MISSING_BUS: Restriction = Restriction {
+    name: "events-missing-bus",
+    operations: &["events:ListRules"],
+    resource_type: "AWS::Events::EventBus",
+    resource: |_, request| request.get("EventBusName").map(bus_in),
+    judge: |query, request| find_bus(query, &request["EventBusName"]),
+    concerns: Concern::Request,
+    stands: |query, name| find_bus(query, &name.into()).is_err(),
+};
+
+fn find_bus(query: &Query<'_>, name: &Value) -> Result<(), AwsError> {
+    describe_bus(&Records::new(&super::TABLE, query.state, query.scope), &set(json!({ "Name": name }))).map(drop)
+}
 
 /// The start of the names of a rule's targets, given the rule's name in the state.
 pub(crate) fn targets_of(rule: &str) -> String {
@@ -42,10 +65,37 @@ fn pattern(text: &str) -> Result<Pattern, AwsError> {
         Ok(pattern) if pattern.size().fields == 0 => Err("Empty objects are not allowed".to_owned()),
         parsed => parsed,
     };
-    parsed.map_err(|why| refused("InvalidEventPatternException", format!("Event pattern is not valid. Reason: {why}")))
+    parsed.map_err(|why| invalid_pattern(&why))
 }
 
-pub(super) fn screen_rule(_: &drydock_kit::Query<'_>, given: &Members) -> Result<(), AwsError> {
+fn invalid_pattern(reason: &str) -> AwsError {
+    refused("InvalidEventPatternException", format!("Event pattern is not valid. Reason: {reason}"))
+}
+
+/// AWS's error for a pattern. It must not enter `apply`.
+fn explain(text: &str) -> Option<AwsError> {
+    (text.len() <= PATTERN_CHARS_MAX).then(|| diagnosis::mistake(text)).flatten().map(|reason| invalid_pattern(&reason))
+}
+
+fn explained_pattern(text: &str) -> Result<Pattern, AwsError> {
+    pattern(text).map_err(|error| explain(text).unwrap_or(error))
+}
+
+pub(super) fn screen_targets(_: &Query<'_>, given: &Members) -> Result<(), AwsError> {
+    let mut violations = Violations::default();
+    for (at, target) in given.list("Targets").iter().enumerate() {
+        let field = format!("targets.{}.member.id", at + 1);
+        let id = target.text("Id");
+        violations.pattern(&field, id, r"[\.\-_A-Za-z0-9]+", is_name(id, usize::MAX));
+        violations.length(&field, id, 1..=64);
+    }
+    violations.finish("ValidationException")
+}
+
+pub(super) fn screen_rule(query: &Query<'_>, given: &Members) -> Result<(), AwsError> {
+    if query.state.schema() >= SCHEMA_KEPT_DATA && !given.text("EventPattern").is_empty() {
+        explained_pattern(given.text("EventPattern"))?;
+    }
     let text = given.text("ScheduleExpression");
     let is_valid = match Expression::parse(text, "") {
         Some(Expression::Rate(_)) => text.starts_with("rate(1 ") != text.ends_with("s)"),
@@ -146,17 +196,21 @@ pub(super) fn check_bus_is_unused(records: &Records<'_>, given: &mut Members) ->
     .map_err(|text| records.invalid(text))
 }
 
+/// The default bus has always existed.
+pub(super) fn default_bus(records: &Records<'_>) -> Members {
+    let template = r#"{
+        "Name": "default", "Arn": "arn:{partition}:events:{region}:{account}:event-bus/default", "CreationTime": 0, "LastModifiedTime": 0
+    }"#;
+    records.filling(&[]).members(template)
+}
+
 pub(super) fn describe_bus(records: &Records<'_>, given: &Members) -> Answered {
-    if bus_in(given.field("Name")) == DEFAULT_BUS {
-        let template = r#"{ "Name": "default", "Arn": "arn:{partition}:events:{region}:{account}:event-bus/default" }"#;
-        return Ok(policies::with_policy(records, records.filling(&[]).members(template)));
-    }
-    records.named(records.kind(BUS), given).map(|(_, bus)| policies::with_policy(records, bus.members))
+    let named = if bus_in(given.field("Name")) == DEFAULT_BUS { &default_bus(records) } else { given };
+    reads::find(records, records.kind(BUS), named).map(|bus| policies::with_policy(records, bus.members))
 }
 
 pub(super) fn list_buses(records: &Records<'_>, given: &Members) -> Answered {
-    let mut all = records.all(records.kind(BUS));
-    all.push(Record { members: describe_bus(records, &Members::new())?, ..Record::default() });
+    let mut all = reads::all(records, records.kind(BUS));
     all.retain(|bus| bus.members.text("Name").starts_with(given.text("NamePrefix")));
     let (page, next) = reads::page(records, records.kind(BUS), given, all)?;
     let buses: Value = page.into_iter().map(|bus| policies::with_policy(records, bus.members)).collect();
@@ -179,8 +233,10 @@ pub(super) fn names_by_target(records: &Records<'_>, given: &Members) -> Answere
 }
 
 pub(super) fn test_pattern(records: &Records<'_>, given: &Members) -> Answered {
-    let (pattern, event) =
-        (pattern(given.text("EventPattern"))?, serde_json::from_str::<Value>(given.text("Event")).unwrap_or_default());
+    let (pattern, event) = (
+        explained_pattern(given.text("EventPattern"))?,
+        serde_json::from_str::<Value>(given.text("Event")).unwrap_or_default(),
+    );
     if !["id", "account", "source", "time", "region", "detail-type"].iter().all(|name| event.has(name)) {
         return Err(records.invalid("Parameter Event is not valid."));
     }

@@ -1,5 +1,7 @@
 //! The targets of rules and schedules: their checks, and the request that invokes each kind.
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use drydock_kit::Scope;
 use drydock_kit::table::rows::{set, some};
 use serde_json::{Value, json};
@@ -17,6 +19,9 @@ pub(crate) enum Kind<'a> {
     Bus(&'a str),
     Function,
     StateMachine,
+    Stream,
+    DeliveryStream(&'a str),
+    Pipeline(&'a str),
     /// Scheduler's universal target: a service's package and an operation.
     Any(&'a str, String),
 }
@@ -29,8 +34,15 @@ impl<'a> Kind<'a> {
             Self::Topic => Some("sns:Publish"),
             Self::Bus(_) => Some("events:PutEvents"),
             Self::Function => Some("lambda:InvokeFunction"),
-            Self::Task | Self::LogGroup(_) | Self::StateMachine | Self::Any(..) => None,
+            Self::Stream => Some("kinesis:PutRecord"),
+            Self::DeliveryStream(_) => Some("firehose:PutRecord"),
+            Self::Pipeline(_) | Self::Task | Self::LogGroup(_) | Self::StateMachine | Self::Any(..) => None,
         }
+    }
+
+    /// Whether the entries of released schemas invoke such a target.
+    pub(super) const fn is_released(&self) -> bool {
+        !matches!(self, Self::Stream | Self::DeliveryStream(_) | Self::Pipeline(_))
     }
 
     /// Returns `None` for a target of another kind, region or account.
@@ -53,6 +65,9 @@ impl<'a> Kind<'a> {
             "sns" => Some(Self::Topic),
             "lambda" => Some(Self::Function),
             "states" => Some(Self::StateMachine),
+            "kinesis" => Some(Self::Stream),
+            "firehose" => arn.resource.strip_prefix("deliverystream/").map(Self::DeliveryStream),
+            "codepipeline" => Some(Self::Pipeline(arn.resource)),
             "logs" => arn.resource.strip_prefix("log-group:").map(|name| Self::LogGroup(name.trim_end_matches(":*"))),
             "events" => arn.resource.strip_prefix("event-bus/").map(Self::Bus),
             _ => None,
@@ -166,4 +181,26 @@ pub(super) fn put_log_events(target: &Value, cause: Cause<'_>, group: &str, inpu
         target.get("InputTransformer").and_then(|_| serde_json::from_str(input).ok()).unwrap_or_default();
     let event = json!({ "timestamp": cause.at, "message": parsed["message"].as_str().unwrap_or(input) });
     json!({ "logGroupName": group, "logStreamName": super::last(cause.arn), "logEvents": [event] })
+}
+
+/// The request of Kinesis's PutRecord. A schedule names the partition key, and a rule names a path to it or uses the event's id.
+pub(super) fn put_into_stream(target: &Value, cause: Cause<'_>, input: &str, event: &Value) -> Value {
+    let parameters = &target["KinesisParameters"];
+    let in_event = input::at_path(event, parameters.text("PartitionKeyPath"));
+    let key = parameters.get("PartitionKey").or(in_event.as_deref()).or(event.get("id"));
+    let key = key.map_or_else(|| cause.at.to_string(), drydock_kit::resources::text);
+    json!({ "StreamARN": target["Arn"], "PartitionKey": key, "Data": STANDARD.encode(input) })
+}
+
+/// The request of Firehose's PutRecord.
+pub(super) fn put_into_delivery_stream(name: &str, input: &str) -> Value {
+    json!({ "DeliveryStreamName": name, "Record": { "Data": STANDARD.encode(input) } })
+}
+
+/// The request of StartPipelineExecution. The input may set the execution's variables and revisions.
+pub(super) fn start_pipeline(name: &str, input: &str) -> Value {
+    let mut request =
+        serde_json::from_str(input).map(|fields| some(&fields, &["variables", "sourceRevisions"])).unwrap_or_default();
+    request.insert("name".to_owned(), name.into());
+    request.into()
 }

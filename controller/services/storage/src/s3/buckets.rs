@@ -69,8 +69,7 @@ impl Bucket {
 }
 
 /// The ARN of a bucket in a region.
-#[must_use]
-pub fn arn_of(region: &str, name: &str) -> String {
+pub(super) fn arn_of(region: &str, name: &str) -> String {
     format!("arn:{}:s3:::{name}", partition(region))
 }
 
