@@ -620,6 +620,12 @@ Resources:
       RoleArn: !GetAtt Role.Arn
       Definition: {Comment: !Ref Version, StartAt: Work, States: {Work: {Type: Task, Resource: '${activity}', End: true}}}
       DefinitionSubstitutions: {activity: !Ref Activity}
+  WorkflowVersion:
+    Type: AWS::StepFunctions::StateMachineVersion
+    Properties: {StateMachineArn: !Ref Workflow, StateMachineRevisionId: !GetAtt Workflow.StateMachineRevisionId}
+  WorkflowAlias:
+    Type: AWS::StepFunctions::StateMachineAlias
+    Properties: {Name: live, DeploymentPreference: {Type: ALL_AT_ONCE, StateMachineVersionArn: !Ref WorkflowVersion}}
   Project:
     Type: AWS::CodeBuild::Project
     Properties:

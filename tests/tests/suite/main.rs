@@ -108,6 +108,7 @@ mod typing;
 mod unused_targets;
 mod upgrades;
 mod volumes;
+mod workflows;
 mod zones;
 
 use std::collections::BTreeSet;

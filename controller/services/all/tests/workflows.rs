@@ -152,3 +152,34 @@ fn a_state_waits_for_its_build_and_stops_that_build_when_it_times_out() {
         assert_eq!(world.state.all_tasks().map(|task| task.is_told_to_stop()).collect::<Vec<_>>(), [true]);
     }
 }
+
+#[test]
+fn an_sdk_action_is_called_once_and_has_the_spelling_of_the_sdk() {
+    let mut world = world();
+    let url = done(&mut world, "sqs:CreateQueue", json!({ "QueueName": "q" }))["QueueUrl"].take();
+    let parameters = json!({ "QueueUrl": url, "Entries": [{ "Id": "a", "MessageBody.$": "$" }] });
+    let execution = start(&mut world, json!({ "A": task("aws-sdk:sqs:sendMessageBatch", parameters) }));
+    let sent = output(&mut world, execution)["Successful"][0].take();
+    let received = done(&mut world, "sqs:ReceiveMessage", json!({ "QueueUrl": url, "MaxNumberOfMessages": 10 }));
+    let [message] = &received["Messages"].as_array().unwrap()[..] else { panic!("{received}") };
+    assert_eq!(message["Body"], r#"{"n":1}"#);
+    assert_eq!(sent["Md5OfMessageBody"], message["MD5OfBody"]);
+}
+
+#[test]
+fn an_error_has_the_name_that_its_kind_of_integration_gives_it() {
+    let item = json!({ "TableName": "missing", "Item": { "id": { "S": "1" } } });
+    let no_body = json!({ "QueueUrl": "q", "MessageBody": null });
+    for (resource, parameters, expected) in [
+        ("dynamodb:putItem", &item, "DynamoDB.ResourceNotFoundException"),
+        ("aws-sdk:dynamodb:putItem", &item, "DynamoDb.ResourceNotFoundException"),
+        ("sqs:sendMessage", &no_body, "SQS.AmazonSQSException"),
+        ("aws-sdk:sqs:sendMessage", &no_body, "Sqs.SqsException"),
+    ] {
+        let mut world = world();
+        done(&mut world, "sqs:CreateQueue", json!({ "QueueName": "q" }));
+        let execution = start(&mut world, json!({ "A": task(resource, parameters.clone()) }));
+        settle(&mut world);
+        assert_eq!(done(&mut world, "stepfunctions:DescribeExecution", execution)["error"], expected);
+    }
+}

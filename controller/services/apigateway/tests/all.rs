@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, clippy::needless_pass_by_value, reason = "tests")]
 
 mod definitions;
+mod rules;
 
 use drydock_proto::edge::Gateway;
 use drydock_proto::edge::gateway_route::Backend;

@@ -1,6 +1,9 @@
 //! Tests of the States Language. The tests of all services together have the calls of other services.
 #![allow(clippy::unwrap_used, clippy::needless_pass_by_value, reason = "tests")]
 
+mod histories;
+mod versions;
+
 use drydock_world::{World, calls_of, text};
 use serde_json::{Value, json};
 
@@ -64,6 +67,13 @@ fn paths_and_intrinsic_functions_give_their_values() {
         ("States.ArrayRange(3, 1, -1)", json!([3, 2, 1])),
         ("States.ArrayPartition($.all, 0)", json!("States.Runtime")),
         ("States.MathRandom(5, 6, 1)", json!(5)),
+        ("$.jobs[*].id", json!([])),
+        ("$.all.[?(@.a > 1)].a", json!([2, 2])),
+        ("$..detail-type", json!(["x"])),
+        ("States.MathAdd(2.5, -1.5)", json!(2)),
+        ("States.ArrayRange(0.6, 2.4, 1)", json!([1, 2])),
+        ("States.Format('{}', $.all[0])", json!("{a=1}")),
+        ("States.StringToJson(' ')", Value::Null),
         ("States.MathAdd($.n, -4)", json!(-1)),
         ("States.Base64Decode(States.Base64Encode('é'))", json!("é")),
     ] {
@@ -233,6 +243,7 @@ fn a_machine_that_needs_a_missing_feature_is_stored_but_never_starts() {
     for (state, reason) in [
         (json!({ "Type": "Succeed", "QueryLanguage": "JSONata", "Output": "{% 1 + 1 %}" }), "JSONata"),
         (json!({ "Type": "Task", "End": true, "Resource": "arn:aws:states:::glue:startJobRun" }), "glue:startJobRun"),
+        (json!({ "Type": "Task", "End": true, "Resource": "arn:aws:states:::aws-sdk:sfn:testState" }), "sfn:testState"),
         (json!({ "Type": "Map", "End": true, "ItemProcessor": processor }), "distributed Map"),
     ] {
         let mut world = World::with(&[&drydock_stepfunctions::SERVICE]);
