@@ -151,12 +151,19 @@ async fn connection(
     // An answer is written at once; what the system thinks of waiting for more changes nothing.
     let _ = stream.set_nodelay(true);
     let stream = match &opening.shared {
-        Some(port) => match stop.run_until_cancelled(Box::pin(super::shared::protocols::divert(port, stream))).await {
-            Some(Ok(Some(stream))) => stream,
-            _ => return,
-        },
+        Some(port) => {
+            match stop.run_until_cancelled(Box::pin(super::shared::protocols::divert(port, stream, &router))).await {
+                Some(Ok(Some(stream))) => stream,
+                _ => return,
+            }
+        }
         None => stream,
     };
+    match stop.run_until_cancelled(tokio::time::timeout(bounds.head, super::http2::is_spoken(&stream))).await {
+        Some(Ok(false)) => {}
+        Some(Ok(true)) => return Box::pin(super::http2::serve(stream, client, router, stop)).await,
+        Some(Err(_)) | None => return,
+    }
     let opening = async {
         match opening.https.or_else(|| PROCESS.https()) {
             Some(config) if starts_with_tls(&stream).await => {

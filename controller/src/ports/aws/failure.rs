@@ -174,6 +174,7 @@ impl From<ApiError> for Failure {
         let (status, message) = match error {
             ApiError::Unavailable(_) => (StatusCode::SERVICE_UNAVAILABLE, message),
             ApiError::Overloaded(_) => (StatusCode::BAD_REQUEST, "Rate exceeded".to_owned()),
+            _ if exception == "RequestEntityTooLargeException" => (StatusCode::PAYLOAD_TOO_LARGE, message),
             _ if server => (StatusCode::INTERNAL_SERVER_ERROR, message),
             _ => (StatusCode::BAD_REQUEST, message),
         };

@@ -13,6 +13,7 @@ pub(crate) mod fallback;
 pub(crate) mod gate;
 mod health;
 mod held;
+mod http2;
 pub(crate) mod keys;
 mod links;
 mod live_tail;

@@ -213,16 +213,48 @@ fn check_age(date: &str, time: SystemTime, now: Millis) -> Result<(), Refused> {
     Ok(())
 }
 
+/// JavaScript's SDK signs the host under the name that it has in HTTP/2.
+const AUTHORITY: &str = ":authority";
+
+fn header_for(signed_name: &str) -> &str {
+    if signed_name == AUTHORITY { "host" } else { signed_name }
+}
+
+/// AWS's signer rejects the name [`AUTHORITY`], so this builds the canonical request itself. It knows only the target `/`.
+fn signature_with_authority(
+    credential: &Credential<'_>,
+    key: &Key,
+    request: &Received<'_>,
+    headers: &[(&str, &str)],
+    time: SystemTime,
+) -> Option<String> {
+    use aws_sigv4::sign::v4::{calculate_signature, generate_signing_key};
+    use sha2::{Digest as _, Sha256};
+
+    let (Payload::Whole(body), "/") = (&request.payload, request.uri.path_and_query()?.as_str()) else { return None };
+    let digest = |bytes: &[u8]| drydock_kit::hex(&Sha256::digest(bytes));
+    let lines: Vec<String> = headers
+        .iter()
+        .map(|(name, value)| format!("{name}:{}\n", value.split_whitespace().collect::<Vec<_>>().join(" ")))
+        .collect();
+    let names: Vec<&str> = headers.iter().map(|(name, _)| *name).collect();
+    let canonical = format!("{}\n/\n\n{}\n{}\n{}", request.method, lines.concat(), names.join(";"), digest(body));
+    let scope = format!("{}/{}/{}/aws4_request", credential.date, credential.region, credential.service);
+    let to_sign = format!("{ALGORITHM}\n{}\n{scope}\n{}", text(request.headers, DATE)?, digest(canonical.as_bytes()));
+    let signing_key = generate_signing_key(key.secret.as_str(), time, credential.region, credential.service);
+    Some(calculate_signature(signing_key, to_sign.as_bytes()))
+}
+
 /// What decides what a request does must be signed: where it goes to and which operation it is. (The body always is.)
 fn check_signed_headers(signed: &BTreeSet<String>, headers: &HeaderMap) -> Result<(), Refused> {
     let unsigned = |name: &str| Refused::Invalid(format!("{name} must be a 'SignedHeader' in the AWS Authorization."));
-    if !signed.contains("host") {
+    if !signed.contains("host") && !signed.contains(AUTHORITY) {
         return Err(unsigned("'Host' or ':authority'"));
     }
     if headers.contains_key("x-amz-target") && !signed.contains("x-amz-target") {
         return Err(unsigned("'X-Amz-Target'"));
     }
-    match signed.iter().find(|name| !headers.contains_key(name.as_str())) {
+    match signed.iter().find(|name| !headers.contains_key(header_for(name))) {
         Some(name) => Err(Refused::Incomplete(format!(
             "'{name}' is named as a SignedHeader, but it does not exist in the HTTP request."
         ))),
@@ -259,9 +291,12 @@ fn signature(
 ) -> Option<String> {
     let mut headers = Vec::new();
     for name in signed {
-        for value in request.headers.get_all(name) {
+        for value in request.headers.get_all(header_for(name)) {
             headers.push((name.as_str(), std::str::from_utf8(value.as_bytes()).ok()?));
         }
+    }
+    if signed.contains(AUTHORITY) {
+        return signature_with_authority(credential, key, request, &headers, time);
     }
     let mut settings = SigningSettings::default();
     // Everything that the client says is signed; the signer adds a header that not all do.

@@ -1,8 +1,10 @@
 //! Recognizes HTTP/2 and the applications' TLS by a connection's first bytes, and takes such connections off the AWS port.
 
 use std::io;
+use std::net::SocketAddr;
 use std::time::Duration;
 
+use axum::Router;
 use axum::body::Body;
 use axum::extract::Request;
 use axum::response::Response;
@@ -14,7 +16,7 @@ use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use rustls::server::Acceptor;
 use tokio::net::TcpStream;
 
-use super::super::Port;
+use super::super::{Port, http2 as for_kinesis};
 use super::applications::{self, Route};
 use crate::limits::{API_KEEPALIVE_INTERVAL, API_KEEPALIVE_TIMEOUT, AWS_HEAD_MAX};
 
@@ -34,13 +36,19 @@ enum Protocol {
 }
 
 /// Serves the connection if it isn't for the AWS port itself, and otherwise returns it unread.
-pub(in super::super) async fn divert(port: &Port, mut client: TcpStream) -> io::Result<Option<TcpStream>> {
+pub(in super::super) async fn divert(
+    port: &Port,
+    mut client: TcpStream,
+    router: &Router,
+) -> io::Result<Option<TcpStream>> {
     let Some(shared) = &port.core.shared_port else { return Ok(Some(client)) };
     match tokio::time::timeout(AWS_HEAD_MAX, peek(&client)).await?? {
         Protocol::Aws => return Ok(Some(client)),
         Protocol::Http2 => {
-            let service =
-                service_fn(|request: Request<Incoming>| respond_in_http2(port.clone(), request.map(Body::new)));
+            let peer = client.peer_addr()?;
+            let service = service_fn(|request: Request<Incoming>| {
+                respond_in_http2(port.clone(), router.clone(), peer, request.map(Body::new))
+            });
             let mut server = http2::Builder::new(TokioExecutor::new());
             // A client that has vanished would keep one of the port's connections for ever.
             server.timer(TokioTimer::new());
@@ -57,11 +65,14 @@ pub(in super::super) async fn divert(port: &Port, mut client: TcpStream) -> io::
     Ok(None)
 }
 
-/// A request in HTTP/2 is for an application or for Drydock's gRPC API.
-async fn respond_in_http2(port: Port, request: Request) -> io::Result<Response> {
+/// A request in HTTP/2 is for an application, for Kinesis or for Drydock's gRPC API.
+async fn respond_in_http2(port: Port, router: Router, peer: SocketAddr, request: Request) -> io::Result<Response> {
     let shared = port.core.shared_port.as_ref().ok_or(io::ErrorKind::Unsupported)?;
     if let Some(route) = Route::of(&request) {
         return Ok(applications::respond(&port.core, shared, route, request).await);
+    }
+    if for_kinesis::is_for_kinesis(&request) {
+        return for_kinesis::respond(router, peer, request).await;
     }
     // gRPC would be a way around the signatures.
     if port.gate.wants_signatures(&port.core) {
