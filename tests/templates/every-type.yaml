@@ -543,6 +543,16 @@ Resources:
   FunctionAlias: {Type: AWS::Lambda::Alias, Properties: {FunctionName: !Ref Function, Name: live, FunctionVersion: !GetAtt FunctionVersion.Version}}
   Permission: {Type: AWS::Lambda::Permission, Properties: {FunctionName: !Ref Function, Action: 'lambda:InvokeFunction', Principal: sns.amazonaws.com}}
   Mapping: {Type: AWS::Lambda::EventSourceMapping, Properties: {FunctionName: !Ref Function, EventSourceArn: !GetAtt Queue.Arn}}
+  Clicks: {Type: AWS::Kinesis::Stream, Properties: {ShardCount: !If [Next, 2, 1], RetentionPeriodHours: !If [Next, 24, 48]}}
+  ClicksConsumer: {Type: AWS::Kinesis::StreamConsumer, Properties: {StreamARN: !GetAtt Clicks.Arn, ConsumerName: reader}}
+  ClicksPolicy:
+    Type: AWS::Kinesis::ResourcePolicy
+    Properties:
+      ResourceArn: !GetAtt Clicks.Arn
+      ResourcePolicy: {Statement: [{Effect: Allow, Principal: {AWS: !Ref AWS::AccountId}, Action: kinesis:GetRecords, Resource: !GetAtt Clicks.Arn}]}
+  ClicksMapping:
+    Type: AWS::Lambda::EventSourceMapping
+    Properties: {FunctionName: !Ref Function, EventSourceArn: !Ref ClicksConsumer, StartingPosition: LATEST, BatchSize: !If [Next, 50, 20]}
   Retries: {Type: AWS::Lambda::EventInvokeConfig, Properties: {FunctionName: !Ref Function, Qualifier: $LATEST, MaximumRetryAttempts: !If [Next, 0, 1]}}
   FunctionUrl: {Type: AWS::Lambda::Url, Properties: {TargetFunctionArn: !GetAtt Function.Arn, AuthType: NONE, Cors: !If [Next, !Ref AWS::NoValue, {AllowOrigins: ['*']}]}}
   HttpApi: {Type: AWS::ApiGatewayV2::Api, Properties: {Name: every, ProtocolType: HTTP, Description: !Ref Version, Tags: {version: !Ref Version}}}

@@ -93,6 +93,7 @@ mod stack_commands;
 mod stacks;
 mod standstill;
 mod stores;
+mod streams;
 mod survival;
 mod targets;
 mod task_roles;

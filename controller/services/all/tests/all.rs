@@ -21,6 +21,7 @@ mod registries;
 mod replay;
 mod restrictions;
 mod stacks;
+mod stream_triggers;
 mod stricter;
 mod survey;
 mod tables;

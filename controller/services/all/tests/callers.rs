@@ -21,7 +21,7 @@ pub(crate) fn add_function(world: &mut World) {
 }
 
 /// A world with the function `f` and the queue `q`.
-fn world() -> World {
+pub(crate) fn world() -> World {
     let mut world = crate::world();
     add_function(&mut world);
     done(&mut world, "sqs:CreateQueue", json!({ "QueueName": "q" }));
@@ -42,7 +42,7 @@ fn set_destinations(world: &mut World, which: &str) {
     );
 }
 
-fn record(world: &mut World) -> Value {
+pub(crate) fn record(world: &mut World) -> Value {
     text(&done(world, "sqs:ReceiveMessage", json!({ "QueueUrl": "q" })), "/Messages/0/Body").parse().unwrap()
 }
 
@@ -158,7 +158,7 @@ fn bad_mappings_destinations_and_urls_are_refused() {
         ),
         (
             "CreateEventSourceMapping",
-            json!({ "EventSourceArn": arn("kinesis", "stream/s") }),
+            json!({ "EventSourceArn": arn("kafka", "cluster/c") }),
             "Drydock supports only SQS",
         ),
         ("PutFunctionEventInvokeConfig", destination(arn("lambda", "function:f")), "You can't specify"),

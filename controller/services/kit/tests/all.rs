@@ -4,4 +4,5 @@
 mod lists;
 mod patterns;
 mod patterns_against_reference;
+mod shards;
 mod timers;

@@ -3,6 +3,7 @@
 
 mod functions;
 mod layers;
+mod like_aws;
 mod pools;
 
 use drydock_lambda::proto::lambda::{CreateFunctionRequest, FunctionConfiguration, UpdateFunctionConfigurationRequest};

@@ -152,6 +152,13 @@ const ALL: &[Adoptable] = &[
         .attributes(&[("Arn", "{Arn}"), ("RoleId", "{RoleId}")]),
     Adoptable::new("AWS::KMS::Key", "kms:DescribeKey", "KeyId", Lookup::Read("/KeyMetadata"))
         .attributes(&[("Arn", "{Arn}")]),
+    Adoptable::new(
+        "AWS::Kinesis::Stream",
+        "kinesis:DescribeStreamSummary",
+        "StreamName",
+        Lookup::Read("/StreamDescriptionSummary"),
+    )
+    .attributes(&[("Arn", "{StreamARN}")]),
     Adoptable::new("AWS::Lambda::Function", "lambda:GetFunctionConfiguration", "FunctionName", Lookup::Read(""))
         .attributes(&[("Arn", "{FunctionArn}")]),
     Adoptable::new("AWS::Logs::LogGroup", "logs:DescribeLogGroups", "logGroupName", Lookup::Own(by_type))
