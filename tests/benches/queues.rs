@@ -92,7 +92,7 @@ async fn behind_a_backlog(address: &str, is_fifo: bool) -> Result<()> {
         while waiting < backlog {
             let entries = ["blocked"; 10].map(&mut message);
             let sent = queue.call("SendMessageBatch", json!({ "Entries": entries })).await?;
-            ensure!(sent["Failed"] == json!([]), "{sent}");
+            ensure!(sent["Failed"].as_array().is_none_or(Vec::is_empty), "{sent}");
             waiting += 10;
         }
         queue.call("ReceiveMessage", json!({ "VisibilityTimeout": 3_600 })).await?;

@@ -77,6 +77,7 @@ async fn what_isn_t_as_announced_changes_nothing() -> Result<()> {
     s3_control_changes_the_tags_of_a_bucket(&cluster.controllers[0]).await?;
     checksums_of_multipart_uploads_are_verified(&cluster.controllers[0]).await?;
     other_pages_may_only_link_to_presigned_urls(&cluster.controllers[0]).await?;
+    cors_rules_open_only_their_own_objects(&cluster.controllers[0]).await?;
     cluster.finish().await
 }
 
@@ -104,7 +105,7 @@ async fn presigned_urls_and_unusual_headers_work(member: &Member) -> Result<()> 
         (&format!("GET {url}&torrent"), &[], 400, "NotImplemented"),
         (&format!("DELETE {url}&invented"), &[], 400, "NotImplemented"),
         (&format!("PUT {url}"), &["Expect: 100-continue"], 200, "connection: close"),
-        ("POST /shop", &[form], 400, "<Message>Uploads through a form"),
+        ("POST /shop", &[form], 400, "MalformedPOSTRequest"),
     ] {
         let answer = ask(member, first, headers, b"").await?;
         let said = format!("{}\n{}", answer.head, String::from_utf8_lossy(&answer.body));
@@ -132,6 +133,37 @@ async fn other_pages_may_only_link_to_presigned_urls(member: &Member) -> Result<
         let answer = ask(member, first, headers, b"").await?;
         let said = format!("{}\n{}", answer.head, String::from_utf8_lossy(&answer.body));
         ensure!(answer.status == status && said.contains(part), "{first} {headers:?}: {said}");
+    }
+    Ok(())
+}
+
+async fn cors_rules_open_only_their_own_objects(member: &Member) -> Result<()> {
+    let rule = "<AllowedOrigin>http://*.test</AllowedOrigin><AllowedMethod>PUT</AllowedMethod><AllowedMethod>POST</AllowedMethod>";
+    expect(member, ("PUT /shop?cors", &[], &format!("<a><CORSRule>{rule}</CORSRule></a>")), 200, "").await?;
+    let page = "Origin: http://app.test";
+    let stranger = "Origin: http://app.example";
+    let asks_for_put = "Access-Control-Request-Method: PUT";
+    let form = "Content-Type: multipart/form-data; boundary=a";
+    let body = "--a\r\nContent-Disposition: form-data; name=key\r\n\r\nk\r\n--a\r\nContent-Disposition: form-data; name=file\r\n\r\nx\r\n--a--";
+    let ecs = "X-Amz-Target: AmazonEC2ContainerServiceV20141113.CreateCluster";
+    for (first, headers, status, is_readable) in [
+        ("OPTIONS /shop/k", &[page, asks_for_put][..], 200, true),
+        ("OPTIONS /shop/k", &[page, asks_for_put, "Access-Control-Request-Headers: x-other"], 403, false),
+        ("OPTIONS /shop/k", &[stranger, asks_for_put], 403, false),
+        ("PUT /shop/k", &[page, SIGNED], 200, true),
+        ("POST /shop", &[page, form], 204, true),
+        ("POST /shop", &[stranger, form], 403, false),
+        ("GET /shop/k", &[page], 200, false),
+        ("DELETE /shop/k", &[page, SIGNED, asks_for_put], 403, false),
+        ("PUT /shop?cors", &[page, SIGNED], 403, false),
+        ("PUT /shop/k", &[page, SIGNED, "X-Amz-Copy-Source: other/k"], 403, false),
+        ("PUT /shop/k", &[page, SIGNED, "Host: example.org"], 403, false),
+        ("POST /", &[page, ecs, "Host: shop.localhost"], 403, false),
+        ("GET /metrics", &[page, "Host: shop.localhost"], 404, false),
+    ] {
+        let answer = ask(member, first, headers, body.as_bytes()).await?;
+        let is_allowed = answer.header("access-control-allow-origin") == Some("http://app.test");
+        ensure!(answer.status == status && is_allowed == is_readable, "{first} {headers:?}: {}", answer.head);
     }
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! Runs the boto3 scripts of `tests/clients` for waiters, Logs Insights and port forwarding.
+//! Runs the boto3 scripts of `tests/clients` for waiters, Logs Insights, presigning and port forwarding.
 
 use anyhow::Result;
 use drydock_tests::aws_clients::client;
@@ -48,4 +48,15 @@ async fn sessions_forward_ports_from_the_network_of_a_task() -> Result<()> {
     engine.need_image()?;
     let options = Options { docker_host: Some(engine.host()), ..Options::default() };
     run(engines::cluster(docker::IMAGE, options).await?, "forwarding.py", &[docker::IMAGE]).await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn presigned_urls_and_forms_are_verified_where_signatures_are_required() -> Result<()> {
+    let keys = Some("[ann]\naws_access_key_id = AKIAANN\naws_secret_access_key = hers\n");
+    run(
+        Cluster::start(Options { controllers: 1, instances: 0, keys, ..Options::default() }).await?,
+        "presigned.py",
+        &[],
+    )
+    .await
 }

@@ -68,6 +68,7 @@ mod messaging;
 mod metrics;
 mod names;
 mod networks;
+mod notifications;
 mod object_versions;
 mod operations;
 mod order;

@@ -1,6 +1,6 @@
 //! The pattern language of filter policies.
 
-use drydock_kit::pattern::{Pattern, millionths};
+use drydock_kit::pattern::{Pattern, PatternSet, millionths};
 
 /// Each line has a pattern for the field `a`, values that match, and values that don't.
 const CASES: &str = r#"
@@ -17,6 +17,9 @@ const CASES: &str = r#"
 [{"exists": true}]                            | null "" [0]                    | {} {"b":1} []
 [{"exists": false}]                           | {} {"b":1} []                  | null 0
 {"b": [1], "c": [2]}                          | {"b":1,"c":2} [{},{"b":1,"c":2}] | {"b":1} [{"b":1},{"c":2}] 1
+{"b.c": ["x"], "b": {"d": [2]}}               | {"b":{"c":"x"},"b.d":2}        | {"b":[{"c":"x"},{"d":2}]} {"b.c.d":2}
+{"b": {"c": ["x"]}}                           | {"b.c":"x"} {"b":1,"b.c":"x"}  | {"b.c":{"c":"x"}} {"b":"x"}
+{"b": [1], "b.c": [{"exists": false}]}        | {"b":1} {"b":1,"b.d":2}        | {"b":1,"b.c":2}
 {"b": [{"exists": false}]}                    | {} 1 []                        | {"b":1}
 {"b": [1], "$or": [{"c": [2]}, {"d": [3]}]}   | {"b":1,"d":3}                  | {"b":1} {"c":2}"#;
 
@@ -24,11 +27,14 @@ const CASES: &str = r#"
 fn each_condition_matches_its_values() {
     for line in CASES.lines().skip(1) {
         let columns: Vec<_> = line.split('|').collect();
-        let pattern = Pattern::parse(&format!(r#"{{"a": {}}}"#, columns[0])).unwrap();
+        let parse = || Pattern::parse(&format!(r#"{{"a": {}}}"#, columns[0])).unwrap();
+        let pattern = parse();
+        let set = PatternSet::new(vec![(parse(), ())]);
         for (values, expected) in [(columns[1], true), (columns[2], false)] {
             for value in values.split_whitespace() {
                 let document = serde_json::from_str(&format!(r#"{{"a": {value}}}"#)).unwrap();
                 assert_eq!(pattern.matches(&document), expected, "{} on {value}", columns[0]);
+                assert_eq!(set.matching(&document).len(), usize::from(expected), "{} on {value}", columns[0]);
             }
         }
     }
@@ -48,4 +54,10 @@ fn invalid_patterns_are_refused() {
 fn numbers_are_read_without_floats() {
     assert_eq!(["-1.5e3", "+.5", "1e-7", "9e999"].map(millionths), [-1_500_000_000, 500_000, 0, i128::MAX].map(Some));
     assert_eq!(["", "-", ".", "1e", "1.2.3", "0x1", "NaN", "--1"].map(millionths), [None; 8]);
+}
+
+#[test]
+fn a_name_with_very_many_dots_still_matches_itself() {
+    let document = serde_json::json!({ "a.".repeat(100_000): [1] });
+    assert!(Pattern::parse(&document.to_string()).unwrap().matches(&document));
 }

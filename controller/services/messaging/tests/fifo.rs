@@ -1,6 +1,7 @@
 //! FIFO queues: groups, deduplication, and a comparison with an obvious model.
 
 use drydock_model::ids;
+use drydock_state::{Command, Settings};
 use drydock_world::refused;
 
 use super::*;
@@ -8,7 +9,7 @@ use super::*;
 const QUEUE: &str = "q.fifo";
 
 #[test]
-fn a_group_gives_nothing_while_any_of_its_messages_is_in_flight() {
+fn a_group_gives_the_messages_before_its_first_message_in_flight() {
     let world = &mut world();
     create(world, QUEUE, json!({}));
     send(world, QUEUE, "a1 b1 a2");
@@ -16,10 +17,25 @@ fn a_group_gives_nothing_while_any_of_its_messages_is_in_flight() {
     hide(world, QUEUE, &held[1], 100).unwrap();
     send(world, QUEUE, "a3");
     world.now += 99_000;
-    assert_eq!(bodies(world, QUEUE), ["b1"]);
     assert!(delete(world, QUEUE, &held[0]).unwrap_err().ends_with("The receipt handle has expired."));
+    assert_eq!(bodies(world, QUEUE), ["b1", "a1"]);
     delete(world, QUEUE, &held[1]).unwrap();
-    assert_eq!(bodies(world, QUEUE), ["a1", "a3"]);
+    assert_eq!(bodies(world, QUEUE), NONE);
+}
+
+#[test]
+fn an_entry_without_a_group_fails_its_whole_batch_only_like_aws() {
+    let world = &mut world();
+    create(world, QUEUE, json!({}));
+    let batch = |body: &str| {
+        let entries =
+            json!([{ "Id": "1", "MessageBody": body, "MessageGroupId": "g" }, { "Id": "2", "MessageBody": "x" }]);
+        json!({ "QueueUrl": QUEUE, "Entries": entries })
+    };
+    assert_eq!(done(world, "sqs:SendMessageBatch", batch("kept"))["Failed"][0]["Id"], "2");
+    world.apply(Command::PutSettings(Settings { like_aws: true, ..*world.state.settings() }));
+    refused(world, "sqs:SendMessageBatch", batch("refused"), "InvalidParameterValueException");
+    assert_eq!(bodies(world, QUEUE), ["kept"]);
 }
 
 #[test]
@@ -84,7 +100,8 @@ fn random_operations_agree_with_a_list_of_messages() {
                 }
                 (6, _) => world.now += u64::from(number) * 100,
                 _ => {
-                    let is_free = |at: &usize| held.iter().all(|held| model[*held].0[..1] != model[*at].0[..1]);
+                    let is_free =
+                        |at: &usize| held.iter().all(|held| held > at || model[*held].0[..1] != model[*at].0[..1]);
                     let mut free: Vec<usize> = (0..model.len()).filter(is_free).collect();
                     let received = receive(world, QUEUE, u64::from(number % 10 + 1));
                     assert_eq!(

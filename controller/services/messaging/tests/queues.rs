@@ -19,10 +19,13 @@ fn a_message_returns_after_its_timeout_and_only_its_newest_handle_deletes_it() {
     world.now += 29_999;
     assert_eq!(done(world, "sqs:ReceiveMessage", json!({ "QueueUrl": url })), json!({}));
     world.now += 1;
-    assert!(hide(world, url, first, 5).unwrap_err().starts_with("MessageNotInflight"));
+    hide(world, url, first, 5).unwrap();
+    assert_eq!(counts(world, url), [0, 1, 0]);
+    hide(world, url, first, 0).unwrap();
     let second = &receive(world, url, 1)[0];
     assert_eq!(second["Attributes"]["ApproximateReceiveCount"], "2");
     assert_eq!(second["Attributes"]["ApproximateFirstReceiveTimestamp"], "1000000");
+    hide(world, url, first, 5).unwrap();
     delete(world, url, first).unwrap();
     assert_eq!(counts(world, url), [0, 1, 0]);
     world.now += 1_000;
@@ -209,4 +212,14 @@ fn a_repeated_attempt_need_not_wait_for_its_messages() {
         let receive = Receive::new(&world.state, &world.scope, world.now, attempt(id).as_object().unwrap()).unwrap();
         assert_eq!(receive.availability(&world.state, 0), expected);
     }
+}
+
+#[test]
+fn the_oldest_message_returns_ahead_of_later_arrivals() {
+    let world = &mut world();
+    create(world, "q", json!({}));
+    send(world, "q", "a b");
+    receive(world, "q", 1);
+    world.now += 30_000;
+    assert_eq!(bodies(world, "q"), ["a", "b"]);
 }

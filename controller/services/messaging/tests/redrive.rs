@@ -35,8 +35,15 @@ fn a_dead_letter_queue_must_exist_have_the_same_type_and_agree() {
     create(world, "q", json!({}));
     create(world, "dead.fifo", json!({}));
     create(world, "closed", json!({ "RedriveAllowPolicy": r#"{"redrivePermission":"denyAll"}"# }));
-    for target in ["none", "q", "dead.fifo", "closed"] {
+    for target in ["none", "dead.fifo", "closed"] {
         refused(world, "sqs:SetQueueAttributes", json!({ "QueueUrl": "q", "Attributes": policy(target) }), INVALID);
+    }
+    // A queue may name itself, and then keeps its messages.
+    done(world, "sqs:SetQueueAttributes", json!({ "QueueUrl": "q", "Attributes": policy("q") }));
+    send(world, "q", "a");
+    for _ in 0..3 {
+        assert_eq!(bodies(world, "q"), ["a"]);
+        world.now += 30_000;
     }
 }
 

@@ -48,7 +48,10 @@ impl AssetsApi {
     }
 
     async fn create_bucket(&self, caller: &Caller, bucket: &str, region: &str) -> Result<(), ApiError> {
-        let fields = json!({ "Bucket": bucket, "Region": region });
+        let mut fields = json!({ "Bucket": bucket, "Region": region });
+        if region != "us-east-1" {
+            fields["CreateBucketConfiguration"] = json!({ "LocationConstraint": region });
+        }
         let creator = self.authorize(caller, "CreateBucket", &fields)?;
         match self.core.host().call(&creator, "s3", "CreateBucket", fields).await {
             // Another deployment was faster.

@@ -27,11 +27,11 @@ fn add_to_totals(apply: &mut Apply<'_>, mebibytes: &[u8]) -> Answer {
     Ok(Outcome::Done)
 }
 
-fn world() -> World {
+pub(super) fn world() -> World {
     World::with(&[drydock_services::ALL.0, &[&BALLAST]].concat())
 }
 
-fn add_ballast(world: &mut World, mebibytes: u8) {
+pub(super) fn add_ballast(world: &mut World, mebibytes: u8) {
     world.apply(Command::Call(Call { operation: "ballast".to_owned(), request: vec![mebibytes] }));
 }
 

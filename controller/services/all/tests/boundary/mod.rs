@@ -4,7 +4,9 @@ mod budgets;
 mod containment;
 mod entrance;
 mod loops;
+mod notifications;
 mod principals;
+mod rules;
 
 use drydock_world::{World, done};
 use serde_json::{Value, json};

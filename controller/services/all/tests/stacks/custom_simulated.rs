@@ -170,3 +170,33 @@ Outputs:
     assert_eq!(function["MemorySize"], 128);
     assert!(text(&function, "/Role").contains(":role/"));
 }
+
+#[test]
+fn stacks_share_the_notifications_of_a_bucket_through_the_cdks_resource() {
+    let template = "
+Resources:
+  Queue: { Type: AWS::SQS::Queue }
+  Notifications:
+    Type: Custom::S3BucketNotifications
+    Properties:
+      ServiceToken: PROVIDER
+      BucketName: shop
+      Managed: false
+      NotificationConfiguration:
+        QueueConfigurations: [{ Events: ['s3:ObjectCreated:*'], QueueArn: !GetAtt Queue.Arn }]
+Outputs:
+  Queue: { Value: !GetAtt Queue.Arn }
+";
+    let mut cloud = cloud();
+    drydock_world::done(&mut cloud.world, "s3:CreateBucket", json!({ "Bucket": "shop" }));
+    let destinations = |cloud: &mut Cloud| -> Vec<String> {
+        let bucket = json!({ "Bucket": "shop" });
+        let configuration = drydock_world::done(&mut cloud.world, "s3:GetBucketNotificationConfiguration", bucket);
+        super::list(&configuration["QueueConfigurations"]).iter().map(|rule| text(rule, "/QueueArn")).collect()
+    };
+    let first = output(&mut cloud, "first", template);
+    let second = output(&mut cloud, "second", &template.replace("Created", "Removed"));
+    assert_eq!(destinations(&mut cloud), [first, second.clone()]);
+    cloud.run("DeleteStack", json!({ "StackName": "first" }));
+    assert_eq!(destinations(&mut cloud), [second]);
+}
