@@ -129,6 +129,10 @@ Resources:
     Type: AWS::Logs::MetricFilter
     Properties: {LogGroupName: !Ref Logs, FilterPattern: !Sub 'ERROR${Version}', MetricTransformations: [{MetricName: Errors, MetricNamespace: App, MetricValue: '1'}]}
   Forward: {Type: AWS::Logs::SubscriptionFilter, Properties: {LogGroupName: !Ref Logs, FilterPattern: !Ref Version, DestinationArn: !GetAtt Function.Arn}}
+  Firehose:
+    Type: AWS::KinesisFirehose::DeliveryStream
+    Properties:
+      ExtendedS3DestinationConfiguration: {BucketARN: !GetAtt Bucket.Arn, RoleARN: !GetAtt Role.Arn, Prefix: !Sub 'v${Version}/'}
   GuardedLogs:
     Type: AWS::Logs::LogGroup
     Properties:

@@ -39,6 +39,11 @@ async fn logs_are_queried_and_tailed() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn logs_flow_through_filters_and_firehose() -> Result<()> {
+    run(Cluster::start(Options::default()).await?, "log_flows.py", &[]).await
+}
+
+#[tokio::test(flavor = "multi_thread")]
 #[ignore = "full"]
 async fn sessions_forward_ports_from_the_network_of_a_task() -> Result<()> {
     let Some(engine) = Engine::reach().ok().filter(|_| is_installed("session-manager-plugin")) else {

@@ -15,9 +15,9 @@ use serde_json::{Value, json};
 
 use crate::exec;
 
-const GROUP: &str = "/ecs/web";
+pub(crate) const GROUP: &str = "/ecs/web";
 
-fn definition(family: &str, options: &Value, container: &Value) -> Value {
+pub(crate) fn definition(family: &str, options: &Value, container: &Value) -> Value {
     let mut all = json!({ "awslogs-group": GROUP, "awslogs-region": "us-east-1", "awslogs-stream-prefix": "ecs" });
     let mut main = json!({ "name": "main", "image": "busybox", "memory": 32, "stopTimeout": 2 });
     all.as_object_mut().unwrap().extend(options.as_object().unwrap().clone());
@@ -26,7 +26,7 @@ fn definition(family: &str, options: &Value, container: &Value) -> Value {
     json!({ "family": family, "networkMode": "bridge", "containerDefinitions": [main] })
 }
 
-fn logs(address: &str, operation: &str, body: &Value) -> Result<Value> {
+pub(crate) fn logs(address: &str, operation: &str, body: &Value) -> Result<Value> {
     let answer = call_logs(address, operation, body)?;
     ensure!(answer.status == 200, "{operation} {body}: {} {}", answer.status, answer.body);
     if answer.body.is_empty() { Ok(Value::Null) } else { answer.json() }

@@ -61,6 +61,7 @@ mod laptops;
 mod lifecycle;
 mod like_aws;
 mod listeners;
+mod log_flows;
 mod logs;
 mod managed_instances;
 mod membership;

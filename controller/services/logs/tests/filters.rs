@@ -1,0 +1,103 @@
+//! What filters make of a page of events, when they are active, and AWS's rules for them.
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use drydock_kit::{Query, restrictions};
+use drydock_logs::filters::{MetricFilters, Reader, Subscription};
+use drydock_model::ids;
+use drydock_proto::agent::{LogAnswer, LogEvent};
+use drydock_state::Command;
+use drydock_state::command::LogChange;
+use drydock_world::{World, done, scope, text};
+use serde_json::{Value, from_value, json};
+
+fn with_group() -> World {
+    let mut world = crate::world();
+    world.apply(Command::Logs(LogChange::CreateGroup(from_value(json!({ "logGroupName": "app" })).unwrap())));
+    world
+}
+
+fn put_metric_filter(world: &mut World, pattern: &str, mut metric: Value) {
+    metric["metricName"] = "m".into();
+    metric["metricNamespace"] = "App".into();
+    let filter = json!({ "logGroupName": "app", "filterName": "f", "filterPattern": pattern, "metricTransformations": [metric] });
+    done(world, "logs:PutMetricFilter", filter);
+}
+
+fn event(world: &World, stream: &str, message: &str) -> LogEvent {
+    LogEvent {
+        stream: stream.into(),
+        timestamp: world.now,
+        ingestion_time: world.now,
+        message: message.into(),
+        event_id: "1".into(),
+    }
+}
+
+/// The dimensions, the value and the count of each datum, for these messages and three that the agent has left out.
+fn published(pattern: &str, metric: Value, messages: &[&str]) -> Value {
+    let world = &mut with_group();
+    put_metric_filter(world, pattern, metric);
+    let events = messages.iter().map(|message| event(world, "a", message)).collect();
+    let page = LogAnswer { events, unmatched: [(world.now / 1_000, 3)].into(), ..LogAnswer::default() };
+    let requests = MetricFilters::find(&world.state, &Reader::all(&world.state)[0]).publish(&page, world.now);
+    let request: Value = requests[0].1.parse().unwrap();
+    let data = request["MetricData"].as_array().unwrap().iter();
+    data.map(|datum| json!([datum["Dimensions"][0]["Value"], datum["Values"][0], datum["Counts"][0]])).collect()
+}
+
+#[test]
+fn events_that_do_not_match_publish_the_default_value() {
+    let data = published("ERROR", json!({ "metricValue": "1", "defaultValue": 0 }), &["ERROR a", "ERROR b", "fine"]);
+    assert_eq!(data, json!([[null, 0.0, 4], [null, 1.0, 2]]));
+}
+
+#[test]
+fn values_and_dimensions_come_from_the_event_and_a_bad_event_spoils_no_other() {
+    let metric = json!({ "metricValue": "$.ms", "dimensions": { "Path": "$.path" } });
+    let messages = [r#"{"ms":2.5,"path":"/a"}"#, r#"{"ms":"NaN","path":"/a"}"#, r#"{"ms":1}"#, r#"{"ms":1,"path":""}"#];
+    assert_eq!(published("{ $.ms = * }", metric, &messages), json!([["/a", 2.5, 1]]));
+    let metric = json!({ "metricValue": "$size", "dimensions": { "Status": "$status" } });
+    assert_eq!(
+        published("[..., status = 5*, size]", metric, &["GET / 503 17", "GET / 200 4"]),
+        json!([["503", 17.0, 1]])
+    );
+}
+
+#[test]
+fn a_filter_that_aws_refuses_is_stored_and_reported() {
+    let world = &mut with_group();
+    for (pattern, metric, findings) in [
+        ("{ $.a = ", json!({ "metricValue": "1" }), 1),
+        ("ERROR", json!({ "metricValue": "1" }), 0),
+        ("ERROR", json!({ "metricValue": "1", "dimensions": { "A": "$.a" } }), 1),
+    ] {
+        put_metric_filter(world, pattern, metric);
+        assert_eq!(restrictions::standing(&Query::new(&world.state, &scope())).len(), findings, "{pattern}");
+    }
+    world.apply(Command::Logs(LogChange::DeleteGroup(from_value(json!({ "logGroupName": "app" })).unwrap())));
+    assert_eq!(Reader::all(&world.state), []);
+}
+
+#[test]
+fn a_payload_has_one_log_stream_and_fits_an_asynchronous_event() {
+    let world = &mut with_group();
+    let function = "arn:aws:lambda:us-east-1:000000000000:function:forward";
+    let filter = json!({ "logGroupName": "app", "filterName": "all", "filterPattern": "", "destinationArn": function });
+    done(world, "logs:PutSubscriptionFilter", filter);
+    let noise = |seed: u128| (0..4_000).map(|ordinal| ids::hex32(seed, ordinal)).collect::<String>();
+    let mut events = vec![event(world, "quiet", "say \"hello\"")];
+    events.extend((0..4).map(|seed| event(world, "noisy", &noise(seed))));
+    let payloads = Subscription::find(&world.state, &Reader::all(&world.state)[0]).unwrap().payloads(&events);
+    assert!(payloads.len() > 2 && payloads.iter().all(|payload| payload.request["InvocationType"] == "Event"));
+    assert_eq!(payloads.iter().map(|payload| payload.events).sum::<usize>(), 5);
+
+    let first: Value =
+        serde_json::from_slice(&STANDARD.decode(text(&payloads[0].request, "/Payload")).unwrap()).unwrap();
+    let data = crate::gunzip(&STANDARD.decode(text(&first, "/awslogs/data")).unwrap());
+    let expected = json!({
+        "messageType": "DATA_MESSAGE", "owner": "000000000000", "logGroup": "app", "logStream": "quiet", "subscriptionFilters": ["all"],
+        "logEvents": [{ "id": "1", "timestamp": world.now, "message": "say \"hello\"" }],
+    });
+    assert_eq!(data.parse::<Value>().unwrap(), expected);
+}
