@@ -290,7 +290,7 @@ pub enum Command {
     /// Lists RDS databases and ElastiCache caches, connects to them, and dumps their data.
     #[command(subcommand)]
     Database(database::Verb),
-    /// Lists scaling policies, alarms, rules and schedules, and activates those created by an earlier release.
+    /// Lists scaling policies, alarms, rules, pipelines and other automation, and activates those created by an earlier release.
     #[command(subcommand)]
     Automation(automation::Verb),
     /// Deploys CloudFormation templates and CDK apps, and shows their changes, events and drift.
