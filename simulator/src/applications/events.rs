@@ -1,9 +1,10 @@
-//! Asynchronous events that reach a function directly, through a topic or through a rule. The function or its destination for failures must
-//! handle every event that was accepted.
+//! Asynchronous events that reach a function directly, or through a topic, a rule or a bucket. The function or its destination for
+//! failures must handle every event that was accepted.
 
 use drydock_automation::proto::state::Invocation as Delivery;
 use drydock_kit::functions::Invocation;
 use drydock_lambda::proto::state::LambdaEvent;
+use drydock_storage::proto::state::BucketNotification;
 use serde_json::json;
 
 use super::script::{Round, Verdict, Write};
@@ -15,7 +16,7 @@ use crate::rehearsal::scope;
 pub(crate) const UNRELIABLE_FUNCTION: &str = "unreliable";
 /// The function that gets the events whose retries are exhausted.
 const FALLBACK_FUNCTION: &str = "fallback";
-/// The name of the topic, the rule and the events' source.
+/// The name of the topic, the rule, the bucket and the events' source.
 const ORDERS: &str = "orders";
 const EVENTS_PER_ROUND: usize = 6;
 
@@ -36,6 +37,7 @@ fn set_up(round: &mut Round) {
         "lambda:PutFunctionEventInvokeConfig",
         json!({ "FunctionName": function, "DestinationConfig": destinations }),
     );
+    round.add(Write::new("s3:CreateBucket", json!({ "Bucket": ORDERS })).tolerating("BucketAlready"));
     round.write("sns:CreateTopic", json!({ "Name": ORDERS }));
     round.write("sns:Subscribe", json!({ "TopicArn": arn("sns", ORDERS), "Protocol": "lambda", "Endpoint": function }));
     round.write("events:PutRule", json!({ "Name": ORDERS, "EventPattern": json!({ "source": [ORDERS] }).to_string() }));
@@ -43,12 +45,23 @@ fn set_up(round: &mut Round) {
 }
 
 fn send(round: &mut Round, id: &str) {
-    let payload = json!({ "id": format!("{EVENT_MARK}{id}{EVENT_MARK}") }).to_string();
-    match round.random.below(3) {
+    let marked_id = format!("{EVENT_MARK}{id}{EVENT_MARK}");
+    let payload = json!({ "id": marked_id }).to_string();
+    match round.random.below(4) {
         0 => round.write("sns:Publish", json!({ "TopicArn": arn("sns", ORDERS), "Message": payload })),
         1 => {
             let entry = json!({ "Source": ORDERS, "DetailType": "order", "Detail": payload });
             round.write("events:PutEvents", json!({ "Entries": [entry] }));
+        }
+        2 => {
+            let function = function_arn(UNRELIABLE_FUNCTION);
+            let rule = json!({ "Id": marked_id, "LambdaFunctionArn": function, "Events": ["s3:ObjectRemoved:*"] });
+            let configuration = json!({ "LambdaFunctionConfigurations": [rule] });
+            round.write(
+                "s3:PutBucketNotificationConfiguration",
+                json!({ "Bucket": ORDERS, "NotificationConfiguration": configuration }),
+            );
+            round.write("s3:DeleteObject", json!({ "Bucket": ORDERS, "Key": id }));
         }
         _ => {
             let function = UNRELIABLE_FUNCTION.to_owned();
@@ -73,6 +86,7 @@ pub(super) fn events(round: &mut Round) {
             return Ok(Verdict::Done);
         };
         let backlog = view.state.count_documents::<LambdaEvent>(&scope(), "")
+            + view.state.count_documents::<BucketNotification>(&scope(), "")
             + view.state.count_documents::<Delivery>(&scope(), "");
         if backlog == 0 {
             return Err(format!("an accepted event is lost: {id}"));

@@ -10,6 +10,16 @@ use drydock_state::{Command, Millis, Outcome};
 use super::{Call, Controller, Out, Waits};
 use crate::shell::{self, Failure};
 
+/// A role configures the notifications of buckets, because they then wait for the leader's timer.
+fn caller_of(command: &Command) -> &'static str {
+    match command {
+        Command::Call(call) if call.operation.ends_with("PutBucketNotificationConfiguration") => {
+            "arn:aws:sts::000000000000:assumed-role/application/client"
+        }
+        _ => "client",
+    }
+}
+
 impl Controller {
     /// A client's command, or a strong read.
     pub(crate) fn call(&mut self, call: Call, command: Option<Command>, now: Moment) {
@@ -37,7 +47,7 @@ impl Controller {
         }
         let now_ms = self.now_ms(now);
         match self.decide(call, &command, now_ms, seed) {
-            Ok(command) => self.propose(Waits::Call(call), term, (now_ms, seed), "client", command),
+            Ok(command) => self.propose(Waits::Call(call), term, (now_ms, seed), caller_of(&command), command),
             Err(Failure::NoKey) => {
                 let why = "others couldn't read what is encrypted here".to_owned();
                 self.out.push(Out::Answer(call, Fate::Unavailable(why)));
