@@ -41,13 +41,6 @@ pub(super) const KINDS: &[Kind] = &[
         settings: &[Setting::resource("its document runs on no machine")],
     },
     Kind {
-        resource_type: "AWS::KMS::Key",
-        source: Source::Function(own_keys),
-        id: "KeyArn",
-        name: "KeyId",
-        settings: &[Setting::resource("the key encrypts nothing")],
-    },
-    Kind {
         resource_type: "AWS::IAM::User",
         source: Source::Function(|account| global(account, || account.list("iam:ListUsers", json!({}), "Users"))),
         id: "Arn",
@@ -89,14 +82,6 @@ fn parameters(account: &Account<'_>) -> Vec<Value> {
     let state = account.query.state;
     let parameters = state.scope_id(account.query.scope).into_iter().flat_map(|scope| state.parameters(scope, None));
     parameters.map(|row| json!({ "Name": row.document.name, "Policies": row.document.policies.len() })).collect()
-}
-
-fn own_keys(account: &Account<'_>) -> Result<Vec<Value>, Unreadable> {
-    let mut aliases: Vec<Value> = account.list("kms:ListAliases", json!({}), "Aliases")?;
-    aliases.retain(|alias| alias["AliasName"].as_str().is_some_and(|name| name.starts_with("alias/aws/")));
-    let mut keys: Vec<Value> = account.list("kms:ListKeys", json!({}), "Keys")?;
-    keys.retain(|key| aliases.iter().all(|alias| alias["TargetKeyId"] != key["KeyId"]));
-    Ok(keys)
 }
 
 fn web_acls(account: &Account<'_>) -> Result<Vec<Value>, Unreadable> {

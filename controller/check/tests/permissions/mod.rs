@@ -153,6 +153,11 @@ fn the_calls_for_deployments_and_load_balancers_are_checked() {
 }
 
 #[test]
+fn the_calls_for_pipelines_are_checked() {
+    assert_table("pipelines");
+}
+
+#[test]
 fn the_calls_for_builds_are_checked() {
     assert_table("builds");
 }

@@ -24,7 +24,6 @@ fn each_setting_is_listed_once() {
         ("ECR::Repository", "ImageScanningConfiguration: { ScanOnPush: true }", "no image is scanned"),
         ("EFS::FileSystem", "BackupPolicy: { Status: ENABLED }", "no backup"),
         ("RDS::DBInstance", "Engine: MySQL, DBInstanceClass: db.t3.micro, MultiAZ: true", "no standby"),
-        ("KMS::Key", "Description: own", "encrypts nothing"),
         ("SSM::Association", "Name: AWS-RunPatchBaseline", "runs on no machine"),
     ] {
         let listed = causes(&deploy_one(resource_type, properties));

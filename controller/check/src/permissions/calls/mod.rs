@@ -9,6 +9,7 @@ mod infrastructure;
 mod instances;
 mod notifications;
 mod operations;
+mod pipelines;
 mod targets;
 mod task_role;
 mod task_start;
@@ -41,6 +42,7 @@ const LISTS: &[List] = &[
     notifications::of_access_logs,
     deployments::of_codedeploy,
     builds::of_projects,
+    pipelines::of_pipelines,
 ];
 
 /// The calls that belong to no workload. A service that can't be read doesn't keep the others from being listed.
