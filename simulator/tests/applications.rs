@@ -87,3 +87,9 @@ fn volumes_are_neither_leaked_nor_lost_under_all_faults() {
 fn express_services_and_gateways_leave_nothing_under_all_faults() {
     play_alone("ingress", 61..65, 300_000);
 }
+
+#[test]
+#[ignore = "full"]
+fn no_action_of_a_pipeline_runs_twice_under_all_faults() {
+    play_alone("pipeline", 81..85, 300_000);
+}

@@ -64,8 +64,8 @@ def others():
         DBInstanceIdentifier="db")
     rds.delete_db_instance(DBInstanceIdentifier="db", SkipFinalSnapshot=True)
     refused("DBInstanceNotFound", rds.describe_db_instances, DBInstanceIdentifier="db")
-    kms = Service("kms")
-    key = kms.create_key(Description="left")["KeyMetadata"]
+    kms = boto3.client("kms", endpoint_url=next(ENDPOINTS))
+    key = kms.create_key(Description="left", KeySpec="ML_DSA_44", KeyUsage="SIGN_VERIFY")["KeyMetadata"]
     assert key["CreationDate"].year > 2000, key
     names = boto3.client("servicediscovery", endpoint_url=next(ENDPOINTS))
     operation = names.create_http_namespace(Name="left")["OperationId"]

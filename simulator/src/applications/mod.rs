@@ -6,6 +6,7 @@ mod deployments;
 mod events;
 mod fleet;
 mod ingress;
+mod pipelines;
 mod script;
 mod stacks;
 mod upkeep;
@@ -48,8 +49,13 @@ const SCRIPTS: [(&str, Script); 12] = [
 ];
 
 /// The scripts that the twelfth edition adds.
-const LATER_SCRIPTS: [(&str, Script); 3] =
-    [("fleet", fleet::fleet), ("volumes", volumes::volumes), ("ingress", ingress::ingress)];
+const LATER_SCRIPTS: [(&str, Script); 5] = [
+    ("fleet", fleet::fleet),
+    ("volumes", volumes::volumes),
+    ("ingress", ingress::ingress),
+    ("pipeline", pipelines::pipeline),
+    ("key", pipelines::key),
+];
 
 const ROLE: &str = "arn:aws:iam::000000000000:role/application";
 

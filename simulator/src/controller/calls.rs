@@ -72,7 +72,9 @@ impl Controller {
         {
             let request = request.map_err(|error| refused("SerializationException", error.to_string()))?;
             let query = Query::at(&self.state, &self.scope, now_ms);
-            let request = entrance::admit(&ALL, &request)?.unwrap_or(request);
+            // Scripts send these two with the blobs and the sealed bytes that a real controller adds after the entrance.
+            let is_completed = matches!(request.name(), ("s3", "PutObject") | ("kms", "ImportKeyMaterial"));
+            let request = if is_completed { request } else { entrance::admit(&ALL, &request)?.unwrap_or(request) };
             let prepared = shell::command(query, request, self.sealing_key(), seed)?;
             self.out.push(Out::Prepared(call, Box::new(prepared.clone())));
             return Ok(prepared);

@@ -34,6 +34,18 @@ async fn the_call_after_each_waiter_succeeds() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_pipeline_deploys_the_images_of_its_source() -> Result<()> {
+    let options = Options { controllers: 1, instances: 1, ..Options::default() };
+    run(Cluster::start(options).await?, "pipelines.py", &["rolling"]).await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn pipelines_deploy_with_codedeploy_and_cloudformation() -> Result<()> {
+    run(Cluster::start(Options::default()).await?, "pipelines.py", &["blue-green", "stacks"]).await
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn logs_are_queried_and_tailed() -> Result<()> {
     run(Cluster::start(Options { instances: 2, ..Options::default() }).await?, "insights.py", &[]).await
 }

@@ -57,6 +57,7 @@ mod hooks;
 mod images;
 mod instances;
 mod keys;
+mod kms;
 mod laptops;
 mod lifecycle;
 mod like_aws;

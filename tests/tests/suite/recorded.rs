@@ -30,7 +30,7 @@ async fn boto3_reads_back_what_is_recorded() -> Result<()> {
         assert_eq!(found.stdout, "", "{}", controller.name);
     }
 
-    // The script leaves a key, which is only recorded, and a namespace, which is not.
+    // The script leaves a key of an unsupported spec, which is only recorded, and a namespace, which is not.
     cluster.controllers.iter_mut().try_for_each(Member::kill)?;
     cluster.start_all()?;
     // A controller reports its own state, and may know the leader before it has applied the whole log.

@@ -17,6 +17,7 @@ mod handovers;
 mod managed_instances;
 mod managed_providers;
 mod messages;
+mod pipelines;
 mod registries;
 mod replay;
 mod restrictions;

@@ -277,6 +277,8 @@ fn a_key_is_found_by_its_aliases() {
     let tags = done(&mut world, "kms:ListResourceTags", json!({ "KeyId": key["KeyId"] }));
     assert_eq!(tags["Tags"], json!([{ "TagKey": "a", "TagValue": "b" }]));
     done(&mut world, "kms:ScheduleKeyDeletion", json!({ "KeyId": key["KeyId"] }));
+    world.now += 30 * 86_400_000;
+    world.run_timers();
     refused(&mut world, "kms:DescribeKey", json!({ "KeyId": key["KeyId"] }), "NotFoundException");
     assert_eq!(done(&mut world, "kms:ListAliases", json!({ "KeyId": key["KeyId"] }))["Aliases"], json!([]));
 }

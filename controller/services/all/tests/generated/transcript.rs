@@ -39,7 +39,6 @@ const UNCOVERED: &[(&str, &str)] = &[
     ("cloudwatch:ListMetrics", "metrics are outside the state"),
     ("cloudwatch:PutMetricData", "metrics are outside the state"),
     ("codedeploy:CreateDeployment", "a controller must read the AppSpec"),
-    ("codepipeline:StartPipelineExecution", "it is always refused"),
     ("dynamodb:BatchExecuteStatement", "the engine is outside the state"),
     ("dynamodb:BatchGetItem", "the engine is outside the state"),
     ("dynamodb:BatchWriteItem", "the engine is outside the state"),
