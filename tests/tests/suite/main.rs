@@ -111,6 +111,7 @@ mod trust_masks;
 mod typing;
 mod unused_targets;
 mod upgrades;
+mod uploads;
 mod volumes;
 mod workflows;
 mod zones;
