@@ -20,7 +20,7 @@ pub const PAGES_RUN: [&str; 14] = [
 ];
 
 /// Pages of docs/services whose first `sh` block that suite runs, all against one cluster. Later blocks use the resources of earlier ones.
-pub const PAGES_WITH_SNIPPETS: [&str; 25] = [
+pub const PAGES_WITH_SNIPPETS: [&str; 27] = [
     "express",
     "gateways",
     "managed-instances",
@@ -39,6 +39,8 @@ pub const PAGES_WITH_SNIPPETS: [&str; 25] = [
     "efs",
     "s3",
     "images",
+    "kms",
+    "pipelines",
     "certificates",
     "databases",
     "cloudwatch",

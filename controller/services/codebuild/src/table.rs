@@ -41,7 +41,7 @@ pub(crate) static TABLE: Table = Table {
             missing: (MISSING, "Project cannot be found: arn:{partition}:codebuild:{region}:{account}:project/{key}"),
             exists: ("ResourceAlreadyExistsException", "Project already exists: {arn}"),
             acts: true,
-            promises: "see [Builds and pipelines](../services/builds.md)",
+            promises: "see [Builds](../services/builds.md)",
             ..Kind::PLAIN
         },
         Kind {
