@@ -255,7 +255,11 @@ async fn only_its_own_pages_press_buttons_and_aws_keeps_its_paths() -> Result<()
         ("POST /", &[html], "Action=GetCallerIdentity&Version=2011-06-15"),
     ] {
         let answer = ask(address, line, headers, form).await?;
-        ensure!(answer.header("x-amzn-requestid").is_some(), "{line} {headers:?}: {}", answer.head);
+        ensure!(
+            ["x-amzn-requestid", "x-amz-request-id"].iter().any(|name| answer.header(name).is_some()),
+            "{line} {headers:?}: {}",
+            answer.head
+        );
     }
     for (line, headers, form, status) in [
         ("GET /_drydock/service?service=none", &[][..], "", 404),

@@ -31,7 +31,7 @@ pub(super) use route::{is_form, is_link};
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
-use super::failure::{Failure, with_id};
+use super::failure::Failure;
 use super::passage::{Interrupted, Upload};
 use super::services::{self, Service};
 use super::signature::Payload;
@@ -155,7 +155,7 @@ pub(super) async fn answer(port: &Port, request: Request) -> Response {
     if let Some(headers) = cors::headers(port, &head, bucket) {
         response.headers_mut().extend(headers);
     }
-    with_id(response, &id)
+    response
 }
 
 fn region_of(port: &Port, bucket: &str) -> Option<String> {

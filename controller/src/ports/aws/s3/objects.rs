@@ -20,7 +20,7 @@ use super::checksum::{DEFAULT_ALGORITHM, checksums};
 use super::payload::Payload;
 use super::{Call, fields, multipart, refused};
 use crate::blobs::BlobError;
-use crate::services::storage::buckets::{TRANSFER, precondition_failed};
+use crate::services::storage::buckets::{TRANSFER, invalid_argument, precondition_failed};
 
 /// The headers of an answer that its request can set, by `ResponseContentType` and so on.
 const OVERRIDDEN: [&str; 6] =
@@ -88,6 +88,20 @@ pub(super) async fn keep(
     Ok(())
 }
 
+/// A file's name in another script needs the encoding of RFC 8187.
+fn check_overrides(call: &Call<'_>) -> Result<(), Failure> {
+    for (field, parameter) in [
+        ("ResponseCacheControl", "response-cache-control"),
+        ("ResponseContentDisposition", "response-content-disposition"),
+    ] {
+        if let Some(value) = call.members[field].as_str().filter(|value| value.chars().any(|letter| letter > '\u{ff}'))
+        {
+            tolerate(call, invalid_argument(parameter, value, "Header value cannot be represented using ISO-8859-1."))?;
+        }
+    }
+    Ok(())
+}
+
 /// Answers with an object, a range of it, or its headers alone.
 pub(super) async fn give(call: &Call<'_>) -> Result<Response, Failure> {
     let mut object = call.ask(call.operation, call.members.clone()).await?;
@@ -95,6 +109,7 @@ pub(super) async fn give(call: &Call<'_>) -> Result<Response, Failure> {
     let is_wanted = unchanged_by(call, ("", ""), &object)?.is_none();
     let range = if is_wanted { asked_range(call, &object, &blobs, size)? } else { None };
     fields::complete(call, &mut object);
+    check_overrides(call)?;
     for name in OVERRIDDEN {
         if let Some(value) = call.members.get(format!("Response{name}")) {
             object[name] = value.clone();
