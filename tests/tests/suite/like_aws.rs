@@ -86,6 +86,27 @@ async fn mistakes_fail_for_as_long_as_the_stack_has_them() -> Result<()> {
     running.terminate(WAIT).await.map(drop)
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn without_the_option_a_request_that_aws_refuses_is_a_finding_until_it_is_corrected() -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let (up, running) =
+        Up::start(folder.path(), &["--runtime", "simulated", "--controllers", "1", "--instances", "1"]).await?;
+    let template = folder.path().join("zone.json").display().to_string();
+    for (name, is_reported) in [("shop.test", true), ("www.shop.test", false)] {
+        let record = json!({ "HostedZoneId": { "Ref": "Zone" }, "Name": name, "Type": "CNAME", "TTL": 60, "ResourceRecords": ["a.test"] });
+        let resources = json!({
+            "Zone": { "Type": "AWS::Route53::HostedZone", "Properties": { "Name": "shop.test" } },
+            "Record": { "Type": "AWS::Route53::RecordSet", "Properties": record },
+        });
+        std::fs::write(&template, json!({ "Resources": resources }).to_string())?;
+        up.drydock(&["stack", "deploy", "shop", "-f", &template])?;
+        let failure = up.drydock(&["check"]).err().map(|error| format!("{error:#}"));
+        assert_eq!(failure.is_some(), is_reported, "{failure:?}");
+        assert!(failure.is_none_or(|printed| printed.contains("refused-on-aws") && printed.contains("at apex")));
+    }
+    running.terminate(WAIT).await.map(drop)
+}
+
 const IMAGE: &str = "drydock-test/like-aws:1";
 
 /// An image that sets HOSTNAME, and has two folders of the user 1000, of which one is a `VOLUME`.
