@@ -20,7 +20,7 @@ pub const PAGES_RUN: [&str; 14] = [
 ];
 
 /// Pages of docs/services whose first `sh` block that suite runs, all against one cluster. Later blocks use the resources of earlier ones.
-pub const PAGES_WITH_SNIPPETS: [&str; 27] = [
+pub const PAGES_WITH_SNIPPETS: [&str; 28] = [
     "express",
     "gateways",
     "managed-instances",
@@ -38,6 +38,7 @@ pub const PAGES_WITH_SNIPPETS: [&str; 27] = [
     "metadata",
     "efs",
     "s3",
+    "dynamodb",
     "images",
     "kms",
     "pipelines",
