@@ -230,10 +230,8 @@ impl Failure {
     pub(super) fn told(self, protocol: Protocol, model: &Model<'_>, id: &str) -> Response {
         let mut document: Map<String, Value> = *self.fields.unwrap_or_default();
         document.insert("__type".to_owned(), Value::String(self.exception.clone()));
-        if !self.message.is_empty() {
-            if protocol != Protocol::Json10 || !document.contains_key("Message") {
-                document.insert("message".to_owned(), Value::String(self.message));
-            }
+        if !self.message.is_empty() && (protocol != Protocol::Json10 || !document.contains_key("Message")) {
+            document.insert("message".to_owned(), Value::String(self.message));
         }
         if !self.resource_ids.is_empty() {
             document.insert("resourceIds".to_owned(), self.resource_ids.into());
