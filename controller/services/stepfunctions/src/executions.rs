@@ -53,7 +53,7 @@ pub(crate) fn check_json(text: &str) -> Result<(), String> {
 
 pub(crate) fn find(state: &State, scope: &Scope, given: &Members) -> Result<(String, WorkflowExecution), AwsError> {
     let arn = text(given, "executionArn");
-    let separator = if is_express(arn) { ":express:" } else { ":execution:" };
+    let separator = if is_express(arn) && state.schema() >= SCHEMA_KEPT_DATA { ":express:" } else { ":execution:" };
     let (_, name) =
         arn.split_once(separator).ok_or_else(|| refused("InvalidArn", format!("Invalid Arn: '{arn:.256}'")))?;
     let found = state.document::<WorkflowExecution>(scope, name).filter(|own| own.arn == arn);

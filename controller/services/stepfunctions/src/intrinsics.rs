@@ -85,7 +85,7 @@ pub(crate) fn has_illegal_escape(text: &str) -> bool {
     fn escaped(text: &str) -> impl Iterator<Item = &str> {
         text.split(r"\\").flat_map(|part| part.split('\\').skip(1))
     }
-    // Paths have escapes of their own.
+    // In a path, a backslash is an ordinary character.
     let quotes = |text: &str| escaped(text).filter(|rest| rest.starts_with('"')).count();
     quotes(text) > paths_in(text).into_iter().map(quotes).sum::<usize>()
 }

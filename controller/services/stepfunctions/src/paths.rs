@@ -17,7 +17,7 @@ const PUNCTUATION_MAX: usize = 10;
 const WORK_BYTES_MAX: usize = 16 * VALUE_BYTES_MAX;
 
 enum Segment<'a> {
-    Field(Cow<'a, str>),
+    Field(&'a str),
     Index(i64),
 }
 
@@ -27,19 +27,6 @@ pub(crate) struct Path<'a> {
     segments: Vec<Segment<'a>>,
     /// The rest of the path, from its first part that can match several values.
     search: Option<JsonPath>,
-}
-
-/// The name before a closing quote, and the text after that quote.
-fn quoted(text: &str, quote: char) -> Option<(String, &str)> {
-    let mut name = String::new();
-    let mut letters = text.chars();
-    loop {
-        match letters.next()? {
-            '\\' if letters.as_str().starts_with(['\\', '\'', '"']) => name.push(letters.next()?),
-            letter if letter == quote => return Some((name, letters.as_str())),
-            letter => name.push(letter),
-        }
-    }
 }
 
 /// A search in the syntax of RFC 9535, which has neither a dot before a bracket nor a hyphen in a bare name.
@@ -77,7 +64,7 @@ impl Segment<'_> {
 
     fn within<'v>(&self, place: &'v Value) -> Option<&'v Value> {
         match self {
-            Self::Field(name) => place.get(&**name),
+            Self::Field(name) => place.get(*name),
             Self::Index(index) => {
                 let items = place.as_array()?;
                 let distance = usize::try_from(index.unsigned_abs()).ok()?;
@@ -91,12 +78,12 @@ impl Segment<'_> {
 fn segment(text: &str) -> Option<(Segment<'_>, &str)> {
     if let Some(rest) = text.strip_prefix('.').filter(|rest| !rest.starts_with('[')) {
         let (name, rest) = rest.split_at(rest.find(['.', '[']).unwrap_or(rest.len()));
-        return (!name.is_empty() && name != "*").then_some((Segment::Field(Cow::Borrowed(name)), rest));
+        return (!name.is_empty() && name != "*").then_some((Segment::Field(name), rest));
     }
     let inner = text.strip_prefix('.').unwrap_or(text).strip_prefix('[')?;
     if let Some(quote) = inner.chars().next().filter(|letter| matches!(letter, '\'' | '"')) {
-        let (name, rest) = quoted(&inner[1..], quote)?;
-        return Some((Segment::Field(name.into()), rest.strip_prefix(']')?));
+        let (name, rest) = inner[1..].split_once(quote)?;
+        return Some((Segment::Field(name), rest.strip_prefix(']')?));
     }
     let (number, rest) = inner.split_once(']')?;
     Some((Segment::Index(number.parse().ok()?), rest))
@@ -139,7 +126,7 @@ impl<'a> Path<'a> {
     /// Puts a value at this place, and creates the objects on the way. `None` if something else is in the way.
     pub(crate) fn set(&self, whole: &mut Value, value: Value) -> Option<()> {
         let place = self.segments.iter().try_fold(whole, |place, segment| match segment {
-            Segment::Field(name) => Some(place.as_object_mut()?.entry(&**name).or_insert_with(|| Map::new().into())),
+            Segment::Field(name) => Some(place.as_object_mut()?.entry(*name).or_insert_with(|| Map::new().into())),
             Segment::Index(index) => place.get_mut(usize::try_from(*index).ok()?),
         })?;
         *place = value;

@@ -91,7 +91,8 @@ fn judge_logging(query: &Query<'_>, request: &Value) -> Result<(), AwsError> {
         [destination] => {
             let arn = destination["cloudWatchLogsLogGroup"]["logGroupArn"].as_str();
             let group = arn.and_then(|arn| query.state.log_group(query.scope, arn.split(':').nth(6)?));
-            if group.is_some() {
+            // A group that doesn't exist here may exist on AWS, so it is no finding.
+            if group.is_some() || !query.state.settings().like_aws {
                 return Ok(());
             }
             "Log Destination not found."

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use crate::resource::{Action, Resource, unsupported};
 use crate::sdk::Target;
-use crate::{DATA_LIMIT, Failure};
+use crate::{DATA_LIMIT, Failure, digest};
 
 /// Any service can return these exceptions. Unless its model has them, they get the name of the service's base class.
 const COMMON_EXCEPTIONS: [&str; 7] = [
@@ -87,15 +87,26 @@ impl Exchange<'_> {
         };
         let modelled = Registry::of(self.state).model(target.package).and_then(|model| model.java_exception(exception));
         let (code, status) = modelled.unwrap_or((exception, 400));
-        // ECS has no model here, and a class for each of its exceptions.
-        let has_class = modelled.is_some() || target.package == "ecs" || !COMMON_EXCEPTIONS.contains(&exception);
+        let has_class = match target.package {
+            // ECS has no model here, and a class for each of its exceptions.
+            "ecs" => true,
+            // Drydock adds the common exceptions to the model of SQS, for their codes.
+            "sqs" => !COMMON_EXCEPTIONS.contains(&code),
+            _ => modelled.is_some() || !COMMON_EXCEPTIONS.contains(&exception),
+        };
         let class = has_class.then(|| exception.trim_end_matches("Exception").trim_end_matches("Fault"));
         let request_id = &self.request_id;
         if self.resource.is_sdk() {
             let title = target.title;
             // EC2 has no classes at all.
             let class = class.filter(|_| target.package != "ec2").unwrap_or(title);
-            let cause = format!("{message} (Service: {title}, Status Code: {status}, Request ID: {request_id})");
+            let extension = if target.package == "s3" {
+                format!(", Extended Request ID: {}", digest(request_id))
+            } else {
+                String::new()
+            };
+            let cause =
+                format!("{message} (Service: {title}, Status Code: {status}, Request ID: {request_id}{extension})");
             return Failure::new(&format!("{title}.{class}Exception"), cause);
         }
         let prefix = self.resource.service;

@@ -204,10 +204,10 @@ const ALL: &[Adoptable] = &[
         "AWS::StepFunctions::StateMachine",
         "stepfunctions:DescribeStateMachine",
         "stateMachineArn",
-        Lookup::Read(""),
+        Lookup::Own(state_machine),
     )
     .named("name")
-    .attributes(&[("Name", "{name}")]),
+    .attributes(&[("Name", "{name}"), ("StateMachineRevisionId", "{revisionId}")]),
 ];
 
 impl Adoptable {
@@ -264,4 +264,13 @@ fn service(run: &Run<'_>) -> Step<Value> {
 fn secret(run: &Run<'_>) -> Step<Value> {
     let secret = &run.query.state.secret_by_id(run.query.scope, run.name)?.document;
     (secret.arn() == run.name).then(|| json!({ "Name": secret.name() })).ok_or_else(Stop::missing)
+}
+
+/// A state machine that was never updated has no `revisionId`.
+fn state_machine(run: &Run<'_>) -> Step<Value> {
+    let mut machine = run.read("stepfunctions:DescribeStateMachine", &json!({ "stateMachineArn": run.name }), "")?;
+    if machine["revisionId"].is_null() {
+        machine["revisionId"] = "INITIAL".into();
+    }
+    Ok(machine)
 }

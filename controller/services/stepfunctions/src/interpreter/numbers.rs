@@ -21,7 +21,8 @@ pub(super) fn seconds(
     let Some(path) = body[format!("{name}Path")].as_str() else {
         return Ok(body[name].as_u64().map(|seconds| seconds.min(SECONDS_MAX)));
     };
-    let value = environment.follow(path, input)?;
+    let value =
+        if name == "Seconds" { of_wait(environment, name, path, input)? } else { environment.follow(path, input)? };
     if value.is_null() {
         return Ok(None);
     }
@@ -32,6 +33,12 @@ pub(super) fn seconds(
         Err(_) => "cannot be parsed as a long value",
     };
     Err(Failure::runtime(format!("The {name}Path parameter {problem}: {path} == {value}")))
+}
+
+/// A Wait state has its own message for a missing value.
+fn of_wait(environment: &Environment, name: &str, path: &str, input: &Value) -> Result<Value, Failure> {
+    let missing = || Failure::runtime(format!("The {name}Path parameter does not reference an input value: {path}"));
+    environment.lookup(path, input)?.ok_or_else(missing)
 }
 
 pub(super) fn end_of_wait(
@@ -45,7 +52,7 @@ pub(super) fn end_of_wait(
     }
     let time = match body["TimestampPath"].as_str() {
         Some(path) => {
-            let value = environment.follow(path, input)?;
+            let value = of_wait(environment, "Timestamp", path, input)?;
             let problem = "does not reference a valid ISO-8601 extended offset date-time format string";
             strict_time_of(&value)
                 .ok_or_else(|| format!("The TimestampPath parameter {problem}: {path} == {}", text(&value)))
