@@ -88,6 +88,7 @@ pub fn append(apply: &mut Apply<'_>, stream: &str, number: u32, key: &str, data:
     shard.bytes += footprint(&record);
     shard.oldest_arrived_at.get_or_insert(apply.now);
     store(apply, apply.scope, &shard);
+    trimming::trim_busy_shard(apply, shard);
     trimming::make_room(apply, footprint(&record));
     Some(record.position)
 }

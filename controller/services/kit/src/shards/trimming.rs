@@ -17,7 +17,7 @@ pub const BYTES_MAX: u64 = 256 * 1_024 * 1_024;
 const EVICTED_BYTES: u64 = 1_024 * 1_024;
 /// Bytes of expired records that one entry discards. The timer then asks again.
 const TRIMMED_BYTES_MAX: u64 = 4 * 1_024 * 1_024;
-/// Expired records stay for up to this time, so that a busy shard needs only one entry in this time.
+/// Expired records stay for up to this time, so that a shard needs at most one entry for them in this time.
 const TRIM_DELAY_MS: Millis = 60_000;
 
 pub(super) const TRIM: &str = "/drydock.shards/Trim";
@@ -84,6 +84,13 @@ pub(super) fn apply_trim(apply: &mut Apply<'_>, request: &[u8]) -> Answer {
         }
         Ok::<_, AwsError>(())
     })
+}
+
+/// Each append outdates the call of the shard's timer, so appends trim the shard before that call is due.
+pub(super) fn trim_busy_shard(apply: &mut Apply<'_>, shard: Shard) {
+    if shard.oldest_arrived_at.is_some_and(|at| at + shard.retention_ms < apply.now) {
+        trim(apply, shard);
+    }
 }
 
 fn trim(apply: &mut Apply<'_>, mut shard: Shard) {
