@@ -20,12 +20,13 @@ pub const PAGES_RUN: [&str; 14] = [
 ];
 
 /// Pages of docs/services whose first `sh` block that suite runs, all against one cluster. Later blocks use the resources of earlier ones.
-pub const PAGES_WITH_SNIPPETS: [&str; 28] = [
+pub const PAGES_WITH_SNIPPETS: [&str; 29] = [
     "express",
     "gateways",
     "managed-instances",
     "daemons",
     "ebs",
+    "kinesis",
     "messaging",
     "lambda",
     "api-gateway",
