@@ -73,9 +73,26 @@ fn send(round: &mut Round, id: &str) {
     }
 }
 
+/// A lone delete marker is the only version that expires without waiting for midnight.
+fn expire_marker(round: &mut Round) {
+    const BUCKET: &str = "archive";
+    let rule = json!({ "Status": "Enabled", "Filter": {}, "Expiration": { "ExpiredObjectDeleteMarker": true } });
+    round.add(Write::new("s3:CreateBucket", json!({ "Bucket": BUCKET })).tolerating("BucketAlready"));
+    round.write(
+        "s3:PutBucketVersioning",
+        json!({ "Bucket": BUCKET, "VersioningConfiguration": { "Status": "Enabled" } }),
+    );
+    round.write("s3:DeleteObject", json!({ "Bucket": BUCKET, "Key": ORDERS }));
+    round.write(
+        "s3:PutBucketLifecycleConfiguration",
+        json!({ "Bucket": BUCKET, "LifecycleConfiguration": { "Rules": [rule] } }),
+    );
+}
+
 pub(super) fn events(round: &mut Round) {
     if round.is_first {
         set_up(round);
+        expire_marker(round);
     }
     let ids: Vec<String> = (0..EVENTS_PER_ROUND).map(|number| format!("{}-{number}", round.name)).collect();
     for id in &ids {
