@@ -18,7 +18,7 @@ fn each_setting_is_listed_once() {
     let backups = "PointInTimeRecoverySpecification: { PointInTimeRecoveryEnabled: true }";
     let replica = format!("{TABLE}, Replicas: [{{ Region: us-east-1, {backups} }}]");
     for (resource_type, properties, consequence) in [
-        ("S3::Bucket", "LifecycleConfiguration: { Rules: [{ Status: Enabled, ExpirationInDays: 7 }] }", "expires"),
+        ("S3::Bucket", "LifecycleConfiguration: { Rules: [{ Status: Enabled, ExpirationInDays: 7 }] }", "expire"),
         ("DynamoDB::Table", &encrypted, "aren't encrypted"),
         ("DynamoDB::GlobalTable", &replica, "no backup"),
         ("ECR::Repository", "ImageScanningConfiguration: { ScanOnPush: true }", "no image is scanned"),

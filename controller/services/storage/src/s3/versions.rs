@@ -230,10 +230,12 @@ impl<'a> History<'a> {
         bucket.objects = bucket.objects.saturating_sub(self.removed.len() as u64) + u64::from(self.added.is_some());
         if bucket.objects > VERSIONS_MAX {
             let counted = match Versioning::of(&self.records, bucket) {
-                Versioning::Off => "objects",
-                Versioning::Enabled | Versioning::Suspended => "versions and delete markers",
+                Versioning::Off => "objects here.",
+                Versioning::Enabled | Versioning::Suspended => {
+                    "versions and delete markers here. Delete old versions by their ids."
+                }
             };
-            return Err(self.records.invalid(format!("A bucket can have at most {VERSIONS_MAX} {counted} here.")));
+            return Err(self.records.invalid(format!("A bucket can have at most {VERSIONS_MAX} {counted}")));
         }
         let noncurrent = self.removed.iter().filter(|sequence| !self.is_current(**sequence));
         let mut changes: Vec<Change> = noncurrent.map(|sequence| Version::remove(&self.row(*sequence))).collect();
