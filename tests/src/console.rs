@@ -20,7 +20,7 @@ pub const PAGES_RUN: [&str; 14] = [
 ];
 
 /// Pages of docs/services whose first `sh` block that suite runs, all against one cluster. Later blocks use the resources of earlier ones.
-pub const PAGES_WITH_SNIPPETS: [&str; 29] = [
+pub const PAGES_WITH_SNIPPETS: [&str; 31] = [
     "express",
     "gateways",
     "managed-instances",
@@ -50,6 +50,8 @@ pub const PAGES_WITH_SNIPPETS: [&str; 29] = [
     "codedeploy",
     "auto-scaling",
     "builds",
+    "log-filters",
+    "firehose",
 ];
 
 /// Commands that the suite doesn't run, by how they begin, each with the reason.
