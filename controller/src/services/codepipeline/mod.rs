@@ -4,17 +4,15 @@ use std::io::Read as _;
 
 use bytes::Bytes;
 use drydock_codepipeline::artifacts::{ACCESS_FILE, Access, FileRequest};
-use drydock_kit::{hex, refused};
+use drydock_kit::refused;
 use drydock_model::{text_file, zip};
 use drydock_requests::Request;
 use drydock_services::ALL;
-use md5::{Digest as _, Md5};
 use serde_json::{Value, json};
 
-use crate::blobs::BlobError;
 use crate::requests::caller::Caller;
 use crate::requests::errors::ApiError;
-use crate::services::storage::objects::read_object;
+use crate::services::storage::objects::{read_object, write_object};
 use crate::services::{Hooks, Host, Lane};
 
 const PACKAGE: &str = "codepipeline";
@@ -88,12 +86,9 @@ fn unpack(archive: &[u8], wanted: &str, max: u64) -> Result<String, String> {
 
 /// The key belongs to one attempt of an action, so an object that exists is that of an earlier leader, and is kept.
 async fn put(host: &dyn Host, bucket: &str, key: &str, bytes: Bytes) -> Result<(), ApiError> {
-    let unstored = |error: BlobError| ApiError::Unavailable(error.to_string());
-    let etag = format!("\"{}\"", hex(&Md5::digest(&bytes)));
-    let kept = host.store_blob(bytes).await.map_err(unstored)?;
-    let request = json!({ "Bucket": bucket, "Key": key, "Blobs": [kept.blob], "ETag": etag, "IfNoneMatch": "*" });
-    match host.call(&Caller::root(host.home().clone()), "s3", "PutObject", request).await {
-        Err(error) if error.exception() != "PreconditionFailed" => Err(error),
-        _ => host.confirm_blob(kept).await.map_err(unstored),
+    let request = json!({ "Bucket": bucket, "Key": key, "IfNoneMatch": "*" });
+    match write_object(host, &Caller::root(host.home().clone()), request, bytes).await {
+        Err(error) if error.exception() == "PreconditionFailed" => Ok(()),
+        result => result,
     }
 }

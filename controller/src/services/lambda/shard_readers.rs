@@ -139,7 +139,8 @@ impl Poller {
             )
         };
         if let Some([bucket, key, content]) = trigger.failure_object(&batch, &checkpoint) {
-            match Box::pin(write_object(host, &self.caller, &bucket, &key, content.into())).await {
+            let object = serde_json::json!({ "Bucket": bucket, "Key": key });
+            match Box::pin(write_object(host, &self.caller, object, content.into())).await {
                 Ok(()) => checkpoint.failure = None,
                 // The checkpoint counts the loss.
                 Err(ApiError::Aws(_)) => {}

@@ -8,25 +8,24 @@ use std::time::Duration;
 
 use axum::body::Body;
 use drydock_kit::shards::Positions;
-use drydock_kit::{Millis, Scope, State, hex};
+use drydock_kit::{Millis, Scope, State};
 use drydock_lambda::proto::lambda::InvocationRequest;
 use drydock_logs::failures;
 use drydock_logs::firehose::{self, Batch, Indexing, Object, Plan, Search, Transformer};
 use drydock_logs::proto::state::FirehoseProgress;
 use drydock_requests::Request;
 use drydock_state::Command;
-use md5::{Digest as _, Md5};
 use serde_json::json;
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::calls;
-use crate::blobs::BlobError;
 use crate::metrics::incidents::joined;
 use crate::requests::caller::Caller;
 use crate::requests::errors::ApiError;
 use crate::requests::write::Answer;
+use crate::services::storage::objects::write_object;
 use crate::services::{Client, Hooks, Host};
 
 /// Batches in the leader's memory. Other streams wait.
@@ -251,12 +250,7 @@ impl Delivery {
         if object.is_gzip {
             fields["ContentEncoding"] = "gzip".into();
         }
-        fields["ETag"] = format!("\"{}\"", hex(&Md5::digest(&object.body))).into();
-        let unstored = |error: BlobError| ApiError::Unavailable(error.to_string());
-        let kept = host.store_blob(object.body.into()).await.map_err(unstored)?;
-        fields["Blobs"] = json!([kept.blob]);
-        host.call(&caller, "s3", "PutObject", fields).await?;
-        host.confirm_blob(kept).await.map_err(unstored)
+        write_object(host, &caller, fields, object.body.into()).await
     }
 
     /// Shows a failure in `status`, and in the stream's own log. `predicate` completes a sentence about the stream.

@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use drydock_kit::blobs::Blob;
+use drydock_kit::hex;
 use drydock_requests::{Request, answer};
 use drydock_services::ALL;
 use drydock_storage::buckets::is_version_id;
@@ -56,20 +57,19 @@ pub(crate) async fn read_object(
     Ok((bytes, object["ETag"].as_str().unwrap_or_default().trim_matches('"').to_owned()))
 }
 
-/// Stores an object that the controller has composed. The caller's permission isn't checked.
+/// Calls PutObject with this body. The caller's permission isn't checked.
 pub(crate) async fn write_object(
     host: &dyn Host,
     caller: &Caller,
-    bucket: &str,
-    key: &str,
-    content: Bytes,
+    mut request: Value,
+    body: Bytes,
 ) -> Result<(), ApiError> {
     let unstored = |error: BlobError| ApiError::Unavailable(error.to_string());
-    let etag = format!("\"{}\"", drydock_kit::hex(&Md5::digest(&content)));
-    let kept = host.store_blob(content).await.map_err(unstored)?;
+    request["ETag"] = format!("\"{}\"", hex(&Md5::digest(&body))).into();
+    let kept = host.store_blob(body).await.map_err(unstored)?;
+    request["Blobs"] = json!([kept.blob]);
     // The controllers' own region has the buckets of all regions.
     let caller = Caller::named(host.home().clone(), caller.principal.clone());
-    host.call(&caller, "s3", "PutObject", json!({ "Bucket": bucket, "Key": key, "Blobs": [kept.blob], "ETag": etag }))
-        .await?;
+    host.call(&caller, "s3", "PutObject", request).await?;
     host.confirm_blob(kept).await.map_err(unstored)
 }
