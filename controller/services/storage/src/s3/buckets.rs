@@ -1,7 +1,7 @@
 //! S3's buckets. They are of no region: controllers ask for all in their own, and say which one a new bucket is to name.
 
 use drydock_kit::table::rows::{set, text, typed};
-use drydock_kit::table::template::{at, seconds};
+use drydock_kit::table::template::at;
 use drydock_kit::table::{Answered, Decided, Members, Records, Row};
 use drydock_kit::{AwsError, Millis, Query, Restriction, Scope, refused};
 use drydock_model::arn::{is_region_name, partition};
@@ -22,8 +22,10 @@ const CONSTRAINT: &str = "CreateBucketConfiguration.LocationConstraint";
 
 pub(crate) static LOCATION: Restriction = Restriction {
     resource: |_, request| request["Bucket"].as_str().map(str::to_owned),
-    ..request_rule("s3-bucket-location", &["s3:CreateBucket"], |_, request| {
-        request.as_object().map_or(Ok(()), check_endpoint)
+    ..request_rule("s3-bucket-location", &["s3:CreateBucket"], |query, request| {
+        let Some(given) = request.as_object() else { return Ok(()) };
+        check_location(given)?;
+        check_repetition(query, given)
     })
 };
 
@@ -110,15 +112,23 @@ fn check_endpoint(given: &Members) -> Result<(), AwsError> {
     Err(refused("IllegalLocationConstraintException", message))
 }
 
-/// Checks the location of a new bucket on the leader, and adds AWS's default ownership.
+fn check_location(given: &Members) -> Result<(), AwsError> {
+    check_endpoint(given)?;
+    let Some(constraint) = constraint_in(given) else { return Ok(()) };
+    // A region may be newer than Drydock's list. A stack names its own region, and no endpoint.
+    let is_own = is_region_name(constraint) && ["", constraint].contains(&text(given, "Region"));
+    if constraint == FIRST_REGION || !(is_own || is_region(region_named(constraint))) {
+        let error = refused("InvalidLocationConstraint", "The specified location-constraint is not valid");
+        return Err(error.with("LocationConstraint", format!("{constraint:.256}")));
+    }
+    Ok(())
+}
+
+/// Refuses a location that can't name a region, and adds AWS's default ownership.
 pub(super) fn complete_creation(_: &Query<'_>, given: &mut Members) -> Result<(), AwsError> {
     if let Some(constraint) = constraint_in(given) {
-        // A region may be newer than Drydock's list. A stack names its own region, and no endpoint.
-        let is_own = is_region_name(constraint) && ["", constraint].contains(&text(given, "Region"));
-        if constraint == FIRST_REGION || !(is_own || is_region(region_named(constraint))) {
-            check_endpoint(given)?;
-            let error = refused("InvalidLocationConstraint", "The specified location-constraint is not valid");
-            return Err(error.with("LocationConstraint", format!("{constraint:.256}")));
+        if !is_region_name(region_named(constraint)) {
+            check_location(given)?;
         }
     } else if let Some(Value::Object(configuration)) = given.get_mut("CreateBucketConfiguration") {
         configuration.remove("LocationConstraint");
@@ -151,6 +161,20 @@ pub fn is_name(name: &str) -> bool {
     (3..=63).contains(&name.len()) && name.split('.').all(is_label) && name.parse::<std::net::Ipv4Addr>().is_err()
 }
 
+fn already_owned(name: &str) -> AwsError {
+    let message = "Your previous request to create the named bucket succeeded and you already own it.";
+    refused("BucketAlreadyOwnedByYou", message).with("BucketName", name)
+}
+
+/// The first region accepts a repeated CreateBucket only without tags, because it wouldn't store them.
+fn check_repetition(query: &Query<'_>, given: &Members) -> Result<(), AwsError> {
+    let name = text(given, "Bucket");
+    let has_tags =
+        at(given, "CreateBucketConfiguration.Tags").and_then(Value::as_array).is_some_and(|tags| !tags.is_empty());
+    let records = Records::new(&super::TABLE, query.state, query.scope);
+    if has_tags && Bucket::get(&records, name).is_some() { Err(already_owned(name)) } else { Ok(()) }
+}
+
 pub(super) fn create(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     let name = text(given, "Bucket");
     if !is_name(name) {
@@ -162,10 +186,7 @@ pub(super) fn create(records: &Records<'_>, given: &Members) -> Result<Decided, 
     match Bucket::get(records, name) {
         // As on AWS, where that region is older than the refusal.
         Some(known) if known.region == FIRST_REGION && region == FIRST_REGION => return Ok((Vec::new(), answer)),
-        Some(_) => {
-            let text = "Your previous request to create the named bucket succeeded and you already own it.";
-            return Err(refused("BucketAlreadyOwnedByYou", text).with("BucketName", name));
-        }
+        Some(_) => return Err(already_owned(name)),
         None if Bucket::count(records, "") >= BUCKETS_MAX => {
             return Err(refused("TooManyBuckets", format!("There can be at most {BUCKETS_MAX} buckets here.")));
         }
@@ -217,7 +238,7 @@ pub(super) fn list(records: &Records<'_>, given: &Members) -> Answered {
     };
     let all = Bucket::onward(records, "", text(given, "ContinuationToken"));
     let mut rest = all.map(|(_, bucket)| bucket).filter(is_asked);
-    let shown = |bucket: Bucket| json!({ "Name": bucket.name, "CreationDate": seconds(bucket.created), "BucketRegion": bucket.region(), "BucketArn": bucket.arn() });
+    let shown = |bucket: Bucket| json!({ "Name": bucket.name, "CreationDate": bucket.created / 1_000, "BucketRegion": bucket.region(), "BucketArn": bucket.arn() });
     let buckets: Vec<Value> = rest.by_ref().take(size).map(shown).collect();
     Ok(set(json!({
         "Buckets": buckets, "Owner": owner(records), "Prefix": given.get("Prefix"),

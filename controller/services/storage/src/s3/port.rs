@@ -121,7 +121,9 @@ pub fn misfit(query: &Query<'_>, operation: &str, request: &Value, path: &str) -
     let value = text(&request[path]);
     Some(match path {
         "ACL" => invalid_argument("x-amz-acl", &value, ""),
-        "AccelerateConfiguration.Status" => acceleration(request).err()?,
+        "AccelerateConfiguration.Status" => {
+            acceleration(request).err().unwrap_or_else(|| refused("MalformedXML", MALFORMED))
+        }
         "ObjectOwnership" => refused("InvalidArgument", format!("Invalid x-amz-object-ownership header: {value:.256}"))
             .with("ArgumentName", "x-amz-object-ownership"),
         "StorageClass" => invalid_storage_class(&value),
