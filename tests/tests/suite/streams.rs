@@ -1,5 +1,7 @@
 //! Kinesis on real processes.
 
+use std::process::Command;
+
 use anyhow::{Result, ensure};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -59,5 +61,34 @@ async fn the_largest_record_and_a_mapping_survive_the_leader() -> Result<()> {
         Ok(())
     })
     .await?;
+    cluster.finish().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn a_subscription_over_http2_ends_with_the_children_of_its_shard() -> Result<()> {
+    if !crate::is_installed("curl") {
+        drydock_tests::skipped("curl isn't installed");
+        return Ok(());
+    }
+    let cluster = Cluster::start(Options::default()).await?;
+    let address = &cluster.controllers[0].aws_address;
+    kinesis(address, "CreateStream", json!({ "ShardCount": 1 }))?;
+    kinesis(address, "PutRecord", record("first-key", 1))?;
+    kinesis(address, "UpdateShardCount", json!({ "TargetShardCount": 2, "ScalingType": "UNIFORM_SCALING" }))?;
+    let consumer = kinesis(address, "RegisterStreamConsumer", json!({ "StreamARN": ARN, "ConsumerName": "reader" }))?;
+    let request = json!({
+        "ConsumerARN": consumer["Consumer"]["ConsumerARN"], "ShardId": "shardId-000000000000",
+        "StartingPosition": { "Type": "TRIM_HORIZON" },
+    });
+    let mut curl = Command::new("curl");
+    curl.args(["--http2-prior-knowledge", "--noproxy", "*", "--max-time", "60", "--data", &request.to_string()]);
+    curl.args(["-H", "X-Amz-Target: Kinesis_20131202.SubscribeToShard", &format!("http://{address}/")]);
+    let output = curl.output()?;
+    let events = String::from_utf8_lossy(&output.stdout);
+    ensure!(
+        output.status.success() && events.contains("first-key") && events.contains("shardId-000000000002"),
+        "{events}"
+    );
     cluster.finish().await
 }

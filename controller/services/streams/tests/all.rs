@@ -4,7 +4,7 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use drydock_kit::resources::items;
-use drydock_kit::shards;
+use drydock_kit::{Protocol, Registry, shards};
 use drydock_world::{World, done, refused, text};
 use serde_json::{Value, json};
 
@@ -147,4 +147,14 @@ fn records_and_closed_shards_expire() {
     world.run_timers();
     assert_eq!(shards::list(&world.state, &world.scope, ARN).len(), 2);
     assert_eq!(world.state.count_documents::<shards::ShardRecord>(&world.scope, ""), 0);
+}
+
+#[test]
+fn the_cbor_of_java_has_times_in_milliseconds() {
+    let model = Registry::of(&world(1).state).model("kinesis").unwrap();
+    let fields = json!({ "Timestamp": 1.5 });
+    let bytes = Protocol::Cbor11.event(model, "StartingPosition", &fields).unwrap();
+    assert_eq!(bytes, b"\xa1\x69Timestamp\xc1\x19\x05\xdc");
+    let read = Protocol::Cbor11.read(model, "GetShardIterator", &bytes.as_slice().into()).unwrap();
+    assert_eq!(serde_json::from_slice::<Value>(&read).unwrap(), fields);
 }

@@ -348,6 +348,21 @@ fn a_body_is_always_signed_whatever_a_header_says_of_it() {
 }
 
 #[test]
+fn the_host_may_be_signed_under_its_name_in_http2() {
+    // The signature is botocore's.
+    let text = "/\nHost: 127.0.0.1:4566\nX-Amz-Date: 20150830T123600Z\nAuthorization: AWS4-HMAC-SHA256 \
+                Credential=AKIDEXAMPLE/20150830/us-east-1/kinesis/aws4_request, SignedHeaders=:authority;x-amz-date, \
+                Signature=b0accd3238508f78f85df2a45edc84b2635c215d6cd9eaa6f4938e599c8a0b04\n\n{}";
+    let sent = Sent::of("POST", text);
+    assert!(sent.verified(&keys(ROOM), "kinesis", NOW).is_ok());
+    let mut elsewhere = sent.clone();
+    elsewhere.set("Host", "127.0.0.1:4567");
+    for changed in [elsewhere, Sent { body: Vec::new(), ..sent.clone() }, Sent { uri: "/?a".to_owned(), ..sent }] {
+        assert!(changed.verified(&keys(ROOM), "kinesis", NOW).is_err());
+    }
+}
+
+#[test]
 fn a_session_token_goes_with_its_key() {
     let room = "[temporary]\naws_access_key_id = ASIA1\naws_secret_access_key = s\naws_session_token = FwoG==\n\
                 [lasting]\naws_access_key_id = AKIA1\naws_secret_access_key = s\naws_session_token =\n";
