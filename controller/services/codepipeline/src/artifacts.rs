@@ -67,12 +67,27 @@ struct CopyRequest {
     key: String,
 }
 
-pub(crate) fn copy(apply: &mut Apply<'_>, request: &Members) -> Answered {
+/// A [`CopyRequest`] as it enters the log.
+#[derive(Deserialize)]
+struct ResolvedCopy {
+    region: String,
+    account: String,
+    /// A request for PutObject.
+    object: Value,
+}
+
+/// The leader reads the source, because S3's reads may differ between releases.
+pub(crate) fn resolve_copy(query: &Query<'_>, request: &mut Members) -> Result<(), AwsError> {
     let CopyRequest { source, bucket, key } = typed(request)?;
-    let query = Query::new(apply.state, apply.scope);
-    let scope = scope_of_bucket(&query, &bucket)?;
-    let mut object = some(&read_s3(&query, "GetObject", &source)?, &["Blobs", "ETag"]);
+    let scope = scope_of_bucket(query, &bucket)?;
+    let mut object = some(&read_s3(query, "GetObject", &source)?, &["Blobs", "ETag"]);
     object.extend(set(json!({ "Bucket": bucket, "Key": key })));
-    apply.in_scope(&scope, |apply| write_by_name(apply, "s3", "PutObject", &Value::Object(object).to_string()))?;
+    *request = set(json!({ "region": scope.region, "account": scope.account, "object": object }));
+    Ok(())
+}
+
+pub(crate) fn copy(apply: &mut Apply<'_>, request: &Members) -> Answered {
+    let ResolvedCopy { region, account, object } = typed(request)?;
+    apply.in_scope(&Scope { region, account }, |apply| write_by_name(apply, "s3", "PutObject", &object.to_string()))?;
     Ok(Members::new())
 }

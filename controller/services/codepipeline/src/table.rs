@@ -80,7 +80,7 @@ pub(crate) static TABLE: Table = Table {
         Operation::new("ListPipelineExecutions", Does::Answer(reads::list_executions), PIPELINE, "{}"),
         Operation::new("ListActionExecutions", Does::Answer(reads::list_actions), PIPELINE, "{}"),
         Operation::new(artifacts::ACCESS_FILE, Does::Apply(artifacts::return_text), PIPELINE, "{}").internal().since(SCHEMA_KEPT_DATA, None),
-        Operation::new(artifacts::COPY, Does::Apply(artifacts::copy), PIPELINE, "{}").internal().since(SCHEMA_KEPT_DATA, None),
+        Operation::new(artifacts::COPY, Does::Apply(artifacts::copy), PIPELINE, "{}").rewritten(artifacts::resolve_copy).internal().since(SCHEMA_KEPT_DATA, None),
         Operation::added("PutWebhook", Does::Put, WEBHOOK, r#"{ "webhook": "{*}" }"#).prepared(|records, given| {
             records.named(records.kind(PIPELINE), &set(json!({ "name": text(given, "webhook.targetPipeline") })))?;
             given.insert("name".to_owned(), text(given, "webhook.name").into());

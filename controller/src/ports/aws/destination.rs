@@ -10,16 +10,18 @@ use super::{address, scope, services};
 const NAME_CHARS_MAX: usize = 64;
 
 /// Services of which something acts here, and another cloud has more. RDS always stays, because it names Drydock's subnets.
-const IN_PART: [&str; 19] = [
+const IN_PART: [&str; 21] = [
     "apigateway",
     "application-autoscaling",
     "cloudformation",
     "codebuild",
+    "codepipeline",
     "dynamodb",
     "elasticache",
     "events",
     "firehose",
     "kinesis",
+    "kms",
     "lambda",
     "monitoring",
     "route53",
@@ -132,6 +134,7 @@ mod tests {
             // Which speaks no CBOR, but is here.
             ("/service/AmazonEC2ContainerServiceV20141113/operation/RunTask", &[], &here),
             ("/service/GraniteServiceVersion20100801/operation/PutMetricData", &[], &other("monitoring")),
+            ("/", &["x-amz-target: TrentService.Encrypt"], &other("kms")),
             ("/", &[form], &here),
             ("/000000000000/jobs", &[form], &other("sqs")),
             ("/", &[form, &for_sqs], &other("sqs")),
@@ -158,7 +161,7 @@ mod tests {
             let uri = Uri::try_from(path).unwrap();
             assert_eq!(Destination::of(&uri, &headers, |_| true), *expected, "{path} {headers:?}");
             // What is recorded goes nowhere where there is no other cloud.
-            let is_recorded = |name: &str| ["dynamodb", "monitoring", "s3", "sqs", "sns"].contains(&name);
+            let is_recorded = |name: &str| ["dynamodb", "kms", "monitoring", "s3", "sqs", "sns"].contains(&name);
             let stays = matches!(expected, Destination::Elsewhere(name) if is_recorded(name));
             let alone = if stays { &here } else { expected };
             assert_eq!(Destination::of(&uri, &headers, |_| false), *alone, "{path} {headers:?}");
