@@ -69,7 +69,7 @@ pub(crate) fn between(query: &Query<'_>, stack: &Stack, plan: &StackPlan) -> Vec
         let mut after =
             values.properties(planned, items(&summary["Tags"])).unwrap_or_else(|_| json(&planned.properties));
         let old = existing.get(&*planned.logical_id).copied();
-        // A secret becomes public as a name only when somebody executes the change set.
+        // The right to create a change set must not be enough to read a secret.
         if planned.has_secret_name
             && let Some(kind) = types::find(Registry::of(query.state), &planned.r#type)
             && old.is_none_or(|old| after[kind.name_property] != old.name)

@@ -26,6 +26,11 @@ pub(super) fn texts<T>(things: &[T], member: fn(&T) -> &str) -> Vec<String> {
     things.iter().map(member).filter(|text| !text.is_empty()).map(str::to_owned).collect()
 }
 
+/// Whether AWS has a filter that operations here may lack, so that its refusal isn't the user's mistake.
+pub(crate) fn is_rare(name: &str) -> bool {
+    include_str!("rare_filters.txt").lines().skip(1).any(|known| known == name)
+}
+
 /// What a filter looks at.
 enum Look<'a, T> {
     Field(fn(&T) -> Vec<String>),
@@ -45,6 +50,10 @@ impl<'a, T> Look<'a, T> {
             (_, Some((_, values))) => Ok(Self::Field(*values)),
             ("tag-key", None) => Ok(Self::TagKey),
             ("tag-value", None) => Ok(Self::TagValue),
+            _ if is_rare(name) => Err(refused(
+                "UnsupportedOperation",
+                format!("Drydock doesn't support the filter '{name}' in this operation."),
+            )),
             _ => Err(invalid(format!("The filter '{name}' is invalid"))),
         }
     }
@@ -70,19 +79,13 @@ pub(crate) fn select<T>(
     tags: fn(&T) -> &[Tag],
 ) -> Result<Vec<T>, AwsError> {
     check_limits(filters)?;
-    let patterns = |filter: &Filter| filter.values.iter().map(|value| Pattern::of(value)).collect::<Vec<_>>();
-    let found = filters.iter().map(|filter| Ok((patterns(filter), Look::of(filter.name(), fields)?)));
+    let found = filters.iter().map(|filter| Ok((matcher(filter), Look::of(filter.name(), fields)?)));
     let found = found.collect::<Result<Vec<_>, AwsError>>()?;
-    let holds = |thing: &T| {
-        found.iter().all(|(patterns, look)| {
-            let values = look.values(thing, tags(thing));
-            values.iter().any(|value| patterns.iter().any(|pattern| pattern.matches(value)))
-        })
-    };
+    let holds = |thing: &T| found.iter().all(|(matches, look)| matches(&look.values(thing, tags(thing))));
     Ok(all.into_iter().filter(holds).collect())
 }
 
-fn check_limits(filters: &[Filter]) -> Result<(), AwsError> {
+pub(crate) fn check_limits(filters: &[Filter]) -> Result<(), AwsError> {
     let mut values = filters.iter().flat_map(|filter| &filter.values);
     let text = if filters.len() > FILTERS_MAX {
         format!("The maximum number of filters specified on a single call is {FILTERS_MAX}")
@@ -94,6 +97,12 @@ fn check_limits(filters: &[Filter]) -> Result<(), AwsError> {
         return Ok(());
     };
     Err(refused("FilterLimitExceeded", text))
+}
+
+/// Tests values against a filter that has passed [`check_limits`].
+pub(crate) fn matcher(filter: &Filter) -> impl Fn(&[String]) -> bool {
+    let patterns: Vec<Pattern> = filter.values.iter().map(|value| Pattern::of(value)).collect();
+    move |values: &[String]| values.iter().any(|value| patterns.iter().any(|pattern| pattern.matches(value)))
 }
 
 /// A set of positions in a pattern, of which there is one more than it has characters.

@@ -69,10 +69,15 @@ fn default_ranges(state: &State) -> Vec<Cidr> {
     std::iter::once(own).chain(others).collect()
 }
 
+/// The id of the DHCP options that every region has.
+pub(crate) fn default_dhcp_options(state: &State) -> String {
+    state.vpc_id().replacen("vpc", "dopt", 1)
+}
+
 /// What all VPCs have that nobody asks for more.
 fn plain(state: &State, scope: &Scope) -> Vpc {
     Vpc {
-        dhcp_options_id: Some(state.vpc_id().replacen("vpc", "dopt", 1)),
+        dhcp_options_id: Some(default_dhcp_options(state)),
         instance_tenancy: Some(Tenancy::Default.into()),
         is_default: Some(false),
         owner_id: Some(scope.account.clone()),

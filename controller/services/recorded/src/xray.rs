@@ -11,6 +11,10 @@ const GROUP: &str = "group";
 const RULE: &str = "sampling rule";
 const INVALID: &str = "InvalidRequestException";
 const A_GROUP: &str = r#"{ "Group": "{*}" }"#;
+const DEFAULT_GROUP: &str = r#"{
+    "GroupName": "Default", "GroupARN": "arn:{partition}:xray:{region}:{account}:group/Default",
+    "InsightsConfiguration": { "InsightsEnabled": false, "NotificationsEnabled": false }
+}"#;
 const A_RULE: &str =
     r#"{ "SamplingRuleRecord": { "SamplingRule": "{*}", "CreatedAt": "{CreatedAt}", "ModifiedAt": "{ModifiedAt}" } }"#;
 const NOT_KEPT: Does = Does::Answer(|records, _| {
@@ -32,6 +36,7 @@ pub(super) const TABLE: Table = Table {
             arn: "GroupARN",
             missing: (INVALID, "Group not found"),
             exists: (INVALID, "{GroupName} already exists"),
+            built_in: |records| vec![records.filling(&[]).members(DEFAULT_GROUP)],
             promises: "no trace is filtered",
             ..Kind::PLAIN
         },

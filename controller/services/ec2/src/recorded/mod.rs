@@ -5,6 +5,7 @@ mod account;
 mod appliances;
 mod container_instances;
 mod endpoint_services;
+mod field_filters;
 mod images;
 mod instance_types;
 mod instances;
@@ -356,6 +357,7 @@ fn describe(records: &Records<'_>, mut all: Vec<Resource>, listing: &Listing, gi
         all.retain(|thing| asked.is_empty() || asked.contains(&text(&thing.members, member)));
     }
     let filters: Vec<Filter> = typed(given, "Filters")?;
+    let filters = field_filters::apply(&mut all, listing, filters)?;
     let found = select(all, &filters, listing.fields, |thing| &thing.tags)?;
     let max_results = given.get("MaxResults").and_then(Value::as_i64).and_then(|size| i32::try_from(size).ok());
     let wish = Wish { max_results, next_token: given.get("NextToken").and_then(Value::as_str), named_by: None };

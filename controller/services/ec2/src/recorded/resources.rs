@@ -16,7 +16,7 @@ use crate::invalid;
 use crate::prefix_lists::{GATEWAY_SERVICES, managed_lists};
 use crate::proto::ec2::Filter;
 use crate::ranges::{Range6, range};
-use crate::vpcs::vpc;
+use crate::vpcs::{default_dhcp_options, vpc};
 
 const KEY_NAME_BYTES_MAX: usize = 255;
 /// Marks a prefix list that was written in schema 7 or later. The rules of tasks are derived, and must change only when a document does.
@@ -174,14 +174,38 @@ pub(super) fn describe_options(records: &Records<'_>, given: &Members) -> Answer
     const LISTING: Listing = Listing {
         list: "DhcpOptions",
         named: &[("DhcpOptionsIds", "DhcpOptionsId", DHCP_OPTIONS.missing)],
-        fields: &[(&["dhcp-options-id"], |thing| thing.values("DhcpOptionsId"))],
+        fields: &[
+            (&["dhcp-options-id"], |thing| thing.values("DhcpOptionsId")),
+            (&["key"], |thing| {
+                items(&thing.members, "DhcpConfigurations").map(|option| text(option, "Key").to_owned()).collect()
+            }),
+            (&["value"], |thing| {
+                let values = items(&thing.members, "DhcpConfigurations").flat_map(|option| items(option, "Values"));
+                values.map(|value| text(value, "Value").to_owned()).collect()
+            }),
+        ],
     };
-    describe(records, listed(records, &DHCP_OPTIONS), &LISTING, given)
+    let mut all = listed(records, &DHCP_OPTIONS);
+    all.push(default_options(records));
+    describe(records, all, &LISTING, given)
+}
+
+fn default_options(records: &Records<'_>) -> Resource {
+    let id = default_dhcp_options(records.state);
+    let domain = match records.scope.region.as_str() {
+        "us-east-1" => "ec2.internal".to_owned(),
+        region => format!("{region}.compute.internal"),
+    };
+    let option = |key: &str, value: &str| json!({ "Key": key, "Values": [{ "Value": value }] });
+    let options = [option("domain-name", &domain), option("domain-name-servers", "AmazonProvidedDNS")];
+    let members = set(json!({ "DhcpOptionsId": id, "OwnerId": records.scope.account, "DhcpConfigurations": options }));
+    Resource { id, members, tags: Vec::new() }
 }
 
 pub(super) fn associate_options(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     vpc(records.state, records.scope, text(given, "VpcId"))?;
-    if text(given, "DhcpOptionsId") == "default" {
+    let id = text(given, "DhcpOptionsId");
+    if id == "default" || (id == default_dhcp_options(records.state) && records.state.schema() >= SCHEMA_KEPT_DATA) {
         return write(records, Does::Forget, &DHCP_ASSOCIATION, given.clone());
     }
     records.named(&DHCP_OPTIONS, given)?;
