@@ -1,7 +1,7 @@
 //! Delivers the buffers of Firehose streams on the leader. A batch is checkpointed after all its objects and documents were written, so
 //! a new leader repeats a batch rather than losing it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
@@ -30,6 +30,8 @@ use crate::services::{Client, Hooks, Host};
 
 /// Batches in the leader's memory. Other streams wait.
 const BATCHES_MAX: usize = 4;
+/// The retries among them, so that destinations that hang leave room for the others.
+const RETRIES_MAX: usize = 2;
 /// The pause that lets one look at the buffers serve many entries.
 const LOOK_PAUSE: Duration = Duration::from_millis(200);
 /// The first and the longest pause between two attempts. `--fast` shortens the longest.
@@ -78,9 +80,14 @@ fn buffers(state: &State) -> Vec<(Millis, Scope, FirehoseProgress)> {
     found
 }
 
+struct Slots {
+    batches: Semaphore,
+    retries: Semaphore,
+}
+
 async fn deliver_all(host: &dyn Host) {
     let mut applied = host.view().subscribe();
-    let slots = Arc::new(Semaphore::new(BATCHES_MAX));
+    let slots = Arc::new(Slots { batches: Semaphore::new(BATCHES_MAX), retries: Semaphore::new(RETRIES_MAX) });
     let mut deliveries = JoinSet::<String>::new();
     let mut busy_streams = BTreeSet::<String>::new();
     loop {
@@ -111,13 +118,27 @@ struct Delivery {
     /// Where the batch ends, once it was read.
     ends: Option<Positions>,
     indexing: Indexing,
+    /// The checksums of the objects that were stored, by key. A retry must not repeat their versions and notifications.
+    stored: BTreeMap<String, u32>,
+    /// The time in the reports of failed records, which a retry keeps.
+    failed_at: Option<Millis>,
     attempts: u32,
     started: Instant,
 }
 
 impl Delivery {
     fn new(host: Arc<dyn Host>, scope: Scope, progress: FirehoseProgress) -> Self {
-        Self { host, scope, progress, ends: None, indexing: Indexing::default(), attempts: 0, started: Instant::now() }
+        Self {
+            host,
+            scope,
+            progress,
+            ends: None,
+            indexing: Indexing::default(),
+            stored: BTreeMap::new(),
+            failed_at: None,
+            attempts: 0,
+            started: Instant::now(),
+        }
     }
 
     /// The stream's current plan. `None` if the stream is gone, or if the batch is no longer its next one.
@@ -128,14 +149,15 @@ impl Delivery {
     }
 
     /// Returns the stream's id when the batch is delivered or has expired.
-    async fn run(mut self, slots: Arc<Semaphore>) -> String {
+    async fn run(mut self, slots: Arc<Slots>) -> String {
         let mut pause = RETRY_MIN_MS;
         loop {
-            let slot = slots.acquire().await;
+            let retry_slot = if self.attempts > 0 { Some(slots.retries.acquire().await) } else { None };
+            let slot = slots.batches.acquire().await;
             let Some(plan) = self.plan() else { break };
             self.attempts += 1;
             let Err(problem) = Box::pin(self.attempt(&plan)).await else { break };
-            drop(slot);
+            drop((slot, retry_slot));
             self.report(&plan, "DeliveryFailed", &format!("has failed to deliver, and retries: {problem}")).await;
             sleep(Duration::from_millis(pause)).await;
             let longest = self.host.view().now().state.settings().shortened(RETRY_MAX_MS);
@@ -155,14 +177,20 @@ impl Delivery {
         if let Some(search) = &plan.search {
             self.index(search, &mut batch).await?;
         }
-        let now = self.host.clock().now_ms();
+        let now = *self.failed_at.get_or_insert(self.host.clock().now_ms());
         let shared_plan = Arc::clone(plan);
         let (objects, batch) = calls::compute(move || (batch.objects(&shared_plan, now), batch)).await;
         for object in objects {
+            let checksum = crc32fast::hash(&object.body);
+            if self.stored.get(&object.key) == Some(&checksum) {
+                continue;
+            }
+            let key = object.key.clone();
             let bucket = object.bucket.clone();
             self.store(plan, object)
                 .await
                 .map_err(|error| format!("the bucket {bucket} refused an object: {error}"))?;
+            self.stored.insert(key, checksum);
         }
         self.host.insist(&Caller::root(self.scope.clone()), &Command::Call(batch.checkpoint())).await;
         // The failure's message may quote the record, so only the bucket has it.
