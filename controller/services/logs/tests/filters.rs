@@ -82,7 +82,7 @@ fn a_filter_that_aws_refuses_is_stored_and_reported() {
 #[test]
 fn a_payload_has_one_log_stream_and_fits_an_asynchronous_event() {
     let world = &mut with_group();
-    let function = "arn:aws:lambda:us-east-1:000000000000:function:forward";
+    let function = "arn:aws:lambda:eu-west-1:123456789012:function:forward";
     let filter = json!({ "logGroupName": "app", "filterName": "all", "filterPattern": "", "destinationArn": function });
     done(world, "logs:PutSubscriptionFilter", filter);
     let noise = |seed: u128| (0..4_000).map(|ordinal| ids::hex32(seed, ordinal)).collect::<String>();
@@ -96,7 +96,7 @@ fn a_payload_has_one_log_stream_and_fits_an_asynchronous_event() {
         serde_json::from_slice(&STANDARD.decode(text(&payloads[0].request, "/Payload")).unwrap()).unwrap();
     let data = crate::gunzip(&STANDARD.decode(text(&first, "/awslogs/data")).unwrap());
     let expected = json!({
-        "messageType": "DATA_MESSAGE", "owner": "000000000000", "logGroup": "app", "logStream": "quiet", "subscriptionFilters": ["all"],
+        "messageType": "DATA_MESSAGE", "owner": "123456789012", "logGroup": "app", "logStream": "quiet", "subscriptionFilters": ["all"],
         "logEvents": [{ "id": "1", "timestamp": world.now, "message": "say \"hello\"" }],
     });
     assert_eq!(data.parse::<Value>().unwrap(), expected);

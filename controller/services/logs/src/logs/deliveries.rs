@@ -67,6 +67,10 @@ fn service_of(arn: &str) -> Option<&str> {
 fn complete_source(_: &Records<'_>, source: &mut Members) -> Result<(), AwsError> {
     let service =
         service_of(text(source, "resourceArn")).ok_or_else(|| refused(VALIDATION, "resourceArn must be an ARN."))?;
+    // A bucket has only this type of logs.
+    if service == "s3" && text(source, "logType") != "S3_SERVER_ACCESS_LOGS" {
+        return Err(refused(super::MISSING, "Cannot access provided service."));
+    }
     let service = json!(service);
     source.insert("service".to_owned(), service);
     Ok(())

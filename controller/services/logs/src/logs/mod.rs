@@ -296,7 +296,12 @@ fn check_listing(records: &Records<'_>, request: &mut Members) -> Result<(), Aws
 
 fn complete_filter(_: &Query<'_>, request: &mut Members) -> Result<(), AwsError> {
     request.entry("applyOnTransformedLogs").or_insert(false.into());
-    filters::check_fields(request)
+    filters::check_fields(request)?;
+    // AWS returns a double, even if the request had an integer.
+    if let Some(default) = request.get_mut("metricTransformations").and_then(|all| all.pointer_mut("/0/defaultValue")) {
+        *default = default.as_f64().into();
+    }
+    Ok(())
 }
 
 fn has_group(records: &Records<'_>, given: &Members) -> Result<(), AwsError> {
