@@ -108,7 +108,7 @@ impl Gate {
             if let Some((session, transitive_tag_keys)) =
                 token.filter(|_| service == "sts").and_then(crate::services::sts::claimed_session)
             {
-                return Ok(Caller { transitive_tag_keys, ..Caller::named(scope, session.to_owned()) });
+                return Ok(Caller { transitive_tag_keys, ..Caller::named(scope, session) });
             }
             return Ok(task.unwrap_or_else(|| Caller::root(scope)));
         }

@@ -1,6 +1,8 @@
 //! STS: whose credentials they are, which tools ask before anything else, and made-up ones for a role. No session is stored.
 
-use drydock_kit::{State, Violations};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use drydock_kit::{SCHEMA_KEPT_DATA, State, Violations};
 use drydock_model::arn::partition;
 use drydock_model::error::{AwsError, ExceptionName};
 use drydock_proto::sts::{
@@ -26,10 +28,12 @@ const ARN_CHARS_MAX: usize = 2_048;
 
 /// The ARN and the transitive tag keys of the session that a token claims. Anybody can write such a token, so it must never grant
 /// anything.
-pub(crate) fn claimed_session(token: &str) -> Option<(&str, Vec<String>)> {
+pub(crate) fn claimed_session(token: &str) -> Option<(String, Vec<String>)> {
+    let decoded = STANDARD.decode(token).ok().and_then(|bytes| String::from_utf8(bytes).ok());
+    let token = decoded.as_deref().unwrap_or(token);
     let (arn, keys) = tags::split_token(token.strip_prefix(SESSION_TOKEN_PREFIX)?);
     let is_session = arn.contains(":assumed-role/") || arn.contains(":federated-user/");
-    (is_plain_arn(arn) && is_session).then_some((arn, keys))
+    (is_plain_arn(arn) && is_session).then(|| (arn.to_owned(), keys))
 }
 
 /// Whether a text fits into a header and into a line of the log.
@@ -62,7 +66,7 @@ pub(crate) fn read(state: &State, caller: &Caller, request: &Request, now: u64) 
         Request::AssumeRole(request) => Response::AssumeRole(Box::new(assume_role(state, caller, request, now)?)),
         Request::GetSessionToken(request) => {
             let seconds = check_token_request(caller, "GetSessionToken", request.duration_seconds)?;
-            let credentials = Some(credentials(&caller.principal, now, seconds));
+            let credentials = Some(credentials(state, &caller.principal, now, seconds));
             Response::GetSessionToken(Box::new(GetSessionTokenResponse { credentials, ..Default::default() }))
         }
         Request::GetFederationToken(request) => {
@@ -105,7 +109,7 @@ fn assume_role(
         );
     }
     Ok(AssumeRoleResponse {
-        credentials: Some(credentials(&tags::in_token(&arn, caller, request), now, seconds)),
+        credentials: Some(credentials(state, &tags::in_token(&arn, caller, request), now, seconds)),
         source_identity: request.source_identity.clone(),
         assumed_role_user: Some(AssumedRoleUser { assumed_role_id: session_id(state, &arn), arn: Some(arn.clone()) }),
         ..AssumeRoleResponse::default()
@@ -123,7 +127,7 @@ fn federate(
     let scope = &caller.scope;
     let arn = format!("arn:{}:sts::{}:federated-user/{}", partition(&scope.region), scope.account, request.name());
     Ok(GetFederationTokenResponse {
-        credentials: Some(credentials(&arn, now, seconds)),
+        credentials: Some(credentials(state, &arn, now, seconds)),
         federated_user: Some(FederatedUser { federated_user_id: session_id(state, &arn), arn: Some(arn) }),
         // The token carries no policy.
         packed_policy_size: Some(0),
@@ -161,13 +165,16 @@ fn check_usable(caller: &Caller) -> Result<(), AwsError> {
     Ok(())
 }
 
-fn credentials(session: &str, now: u64, seconds: i32) -> Credentials {
+fn credentials(state: &State, session: &str, now: u64, seconds: i32) -> Credentials {
+    let plain = format!("{SESSION_TOKEN_PREFIX}{session}");
+    // AWS's tokens are in base64, but controllers of earlier releases read only the plain form.
+    let token = if state.schema() < SCHEMA_KEPT_DATA { plain } else { STANDARD.encode(plain) };
     let made_up = |kind: &str| id(kind, &format!("{kind} {session} {now}"));
     let end = i64::try_from(now / 1_000).unwrap_or_default() + i64::from(seconds);
     Credentials {
         access_key_id: Some(made_up("ASIA")),
         secret_access_key: Some(made_up("secret")),
-        session_token: Some(format!("{SESSION_TOKEN_PREFIX}{session}")),
+        session_token: Some(token),
         expiration: Some(prost_types::Timestamp { seconds: end, nanos: 0 }),
     }
 }
