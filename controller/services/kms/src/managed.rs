@@ -52,9 +52,10 @@ fn arn(records: &Records<'_>, resource: &str) -> String {
 pub(crate) fn keys(records: &Records<'_>) -> Vec<Members> {
     let keys = SERVICES.map(|service| {
         let id = id(records.scope, service);
+        let title = if service == "dynamodb" { "DynamoDB" } else { service };
         set(json!({
             "KeyId": id, "Arn": arn(records, &format!("key/{id}")), "AWSAccountId": records.scope.account, "CreationDate": 0,
-            "Description": format!("Default key that protects my {service} data when no other key is defined"),
+            "Description": format!("Default key that protects my {title} data when no other key is defined"),
             "KeyManager": "AWS", "Enabled": true, "KeyState": "Enabled", "KeyUsage": "ENCRYPT_DECRYPT", "Origin": "AWS_KMS",
             "KeySpec": SYMMETRIC, "CustomerMasterKeySpec": SYMMETRIC, "EncryptionAlgorithms": [SYMMETRIC], "MultiRegion": false,
             "KeyRotationEnabled": true, "RotationPeriodInDays": 365, "Policy": policy(records.scope, service),
