@@ -63,6 +63,10 @@ async fn warm_invocations_use_one_task_and_write_nothing() -> Result<()> {
     let created = create(leader, "echo", with_zip(&zip::write(&[("a.py", 0o100_644, b"")])?))?;
     assert_eq!((created.status, &created.json()?["Environment"]["Variables"]["KEY"]), (201, &json!("hunter2")));
     assert!(ask(leader, "GET", "/echo", &Value::Null)?.body.contains("hunter2"));
+    let location = ask(leader, "GET", "/echo", &Value::Null)?.json()?["Code"]["Location"].take();
+    let path = location.as_str().and_then(|url| url.splitn(4, '/').nth(3)).context("no URL for the code")?;
+    assert_eq!(aws_port::get(&leader.aws_address, &format!("/{path}"))?.status, 200);
+    assert!(aws_port::get(&leader.aws_address, &format!("/{path}AAAA"))?.body.contains("AccessDenied"));
     assert_eq!(Run::of(Command::new("grep").args(["-rlF", "hunter2"]).arg(cluster.folder()))?.stdout, "");
 
     assert_eq!(invoke(leader, "echo", &json!("cold"))?, "cold");

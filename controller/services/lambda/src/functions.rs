@@ -75,15 +75,15 @@ pub(crate) fn create_function(
     configuration::change(apply, &mut own, &changes_of(request))?;
     let code = configuration::with_code(&mut own, provision.code, &request.architectures, request.may_lack_code())?;
     settings::check_tags(&request.tags)?;
-    if name.function(apply.state).is_ok() {
-        return Err(conflict(format!("Function already exist: {}", name.function)).into());
-    }
     let code_signing_config_arn = request.code_signing_config_arn.clone().filter(|arn| !arn.is_empty());
     if let Some(arn) = &code_signing_config_arn {
         signing::check_signing_config(apply, arn)?;
     }
     let mut latest = LambdaVersion { configuration: Some(own), code: Some(code), ..LambdaVersion::default() };
     layers::attach(apply, &mut latest, &request.layers)?;
+    if name.function(apply.state).is_ok() {
+        return Err(conflict(format!("Function already exist: {}", name.function)).into());
+    }
     // AWS returns an empty environment if the request has one.
     let empty = (request.environment.is_some() && apply.schema >= SCHEMA_KEPT_DATA).then(EnvironmentResponse::default);
     latest.configuration.get_or_insert_default().environment = store_variables(apply, provision.variables)?.or(empty);

@@ -118,11 +118,11 @@ fn check_policy_revision(
 }
 
 fn store(apply: &mut Apply<'_>, name: Name<'_>, statements: Vec<String>) {
-    transitions::renew_revision(apply, name);
+    let revision = transitions::renew_revision(apply, name);
     if statements.is_empty() {
         return apply.remove_document::<LambdaPolicy>(name.scope, &name.key());
     }
-    let policy = LambdaPolicy { statements, revision_id: apply.ids.uuid() };
+    let policy = LambdaPolicy { statements, revision_id: revision.unwrap_or_else(|| apply.ids.uuid()) };
     apply.put_document(name.scope, &name.key(), &policy);
 }
 
@@ -166,9 +166,6 @@ pub(crate) fn remove_permission(
 
 pub(crate) fn get_policy(query: &Query<'_>, request: &GetPolicyRequest) -> Result<GetPolicyResponse, AwsError> {
     let name = Name::parse(query.scope, request.function_name(), request.qualifier.as_deref())?;
-    let mut policy = policy(query.state, name)?;
-    if query.state.settings().like_aws {
-        policy.revision_id = transitions::revision_of(query, name)?;
-    }
+    let policy = policy(query.state, name)?;
     Ok(GetPolicyResponse { policy: Some(policy.to_json()?), revision_id: Some(policy.revision_id) })
 }

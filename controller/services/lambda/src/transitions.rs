@@ -10,14 +10,22 @@ use crate::proto::lambda::{
 };
 use crate::proto::state::{LambdaTransition, LambdaVersion};
 
-/// The duration of a creation or an update. AWS takes at least about as long.
-pub const DURATION_MS: Millis = 1_000;
 /// AWS gives this reason for an update too.
 const REASON: &str = "The function is being created.";
 
+/// The duration of a creation or an update. In AWS's recorded responses, a creation has sometimes ended by the client's next request.
+#[must_use]
+pub const fn duration_ms(is_creation: bool) -> Millis {
+    if is_creation { 200 } else { 1_000 }
+}
+
 pub(crate) fn begin(apply: &mut Apply<'_>, is_creation: bool) -> Option<LambdaTransition> {
     let is_shown = apply.state.settings().like_aws;
-    is_shown.then(|| LambdaTransition { ends_at: apply.now + DURATION_MS, is_creation, revision_id: apply.ids.uuid() })
+    is_shown.then(|| LambdaTransition {
+        ends_at: apply.now + duration_ms(is_creation),
+        is_creation,
+        revision_id: apply.ids.uuid(),
+    })
 }
 
 impl LambdaVersion {
@@ -63,19 +71,20 @@ pub(crate) fn revision_of(query: &Query<'_>, name: Name<'_>) -> Result<String, A
     }
 }
 
-/// AWS also changes that id with the tags, the policy and each published version.
-pub(crate) fn renew_revision(apply: &mut Apply<'_>, name: Name<'_>) {
+/// AWS also changes that id with the tags, the policy and each published version. Returns the new id.
+pub(crate) fn renew_revision(apply: &mut Apply<'_>, name: Name<'_>) -> Option<String> {
     if !apply.state.settings().like_aws {
-        return;
+        return None;
     }
     let revision = Some(apply.ids.uuid());
     if let Some(mut alias) = name.alias(apply.state) {
-        alias.revision_id = revision;
+        alias.revision_id.clone_from(&revision);
         apply.put_document(name.scope, &name.key(), &alias);
     } else if let Ok(mut version) = name.version(apply.state) {
-        version.public_revision = revision;
+        version.public_revision.clone_from(&revision);
         apply.put_document(name.scope, &name.with(name.qualifier.unwrap_or(LATEST)).key(), &version);
     }
+    revision
 }
 
 /// AWS's error for an operation on the function with this ARN, while the function is being created or updated.

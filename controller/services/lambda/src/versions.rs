@@ -10,7 +10,7 @@ use crate::proto::lambda::{
     FunctionConfiguration, FunctionVersion, ListFunctionsRequest, ListFunctionsResponse, ListVersionsByFunctionRequest,
     ListVersionsByFunctionResponse, PublishVersionRequest,
 };
-use crate::proto::state::LambdaVersion;
+use crate::proto::state::{LambdaTransition, LambdaVersion};
 use crate::{check_revision, invalid, transitions};
 
 /// Items of a page. AWS accepts a larger size, and returns no more.
@@ -58,8 +58,10 @@ pub(crate) fn publish(
     own.description = description.map(str::to_owned).or(own.description.take());
     own.revision_id = Some(apply.ids.uuid());
     version.public_revision = None;
-    let is_changing = version.transition_at(apply.now).is_some();
-    version.transition = if is_changing { transitions::begin(apply, true) } else { None };
+    // A version that is published during a change is pending until that change ends.
+    let ends_at = version.transition_at(apply.now).map(|transition| transition.ends_at);
+    version.transition =
+        ends_at.map(|ends_at| LambdaTransition { ends_at, is_creation: true, revision_id: apply.ids.uuid() });
     transitions::renew_revision(apply, name);
     apply.put_document(name.scope, name.function, &function);
     apply.put_document(name.scope, &name.with(&number).key(), &version);

@@ -26,7 +26,7 @@ fn a_function_is_pending_for_a_moment_only_like_aws() {
     let mut site = strict_site();
     assert_eq!(site.create(json!({ "FunctionName": "g" })).unwrap().state(), State::Pending);
     assert!(transitions::check(&query(&site), "Invoke", "g").is_err());
-    site.0.now += transitions::DURATION_MS;
+    site.0.now += transitions::duration_ms(true);
     assert_eq!(site.ask("GetFunctionConfiguration", json!({ "FunctionName": "g" })).unwrap()["State"], "Active");
     assert!(transitions::check(&query(&site), "Invoke", "g").is_ok());
 }

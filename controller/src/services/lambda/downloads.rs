@@ -27,7 +27,7 @@ fn url(host: &dyn Host, sha256: &str, size: i64) -> Option<String> {
     let digest = format!("sha256:{}", hex(&STANDARD.decode(sha256).ok()?));
     let grant = serde_json::to_vec(&(Blob { digest, size }, host.clock().now_ms() + VALID_MS)).ok()?;
     let token = host.vault().seal(PATH, host.seed(), &grant).ok()?;
-    Some(format!("{}{PATH}{}", host.aws_url()?, URL_SAFE_NO_PAD.encode(token.as_bytes())))
+    Some(format!("{}{PATH}{}", host.aws_url()?.trim_end_matches('/'), URL_SAFE_NO_PAD.encode(token.as_bytes())))
 }
 
 pub(super) fn add_location(host: &dyn Host, response: &mut Response) {

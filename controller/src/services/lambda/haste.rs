@@ -14,8 +14,6 @@ use tokio::time::Instant;
 
 use crate::services::Host;
 
-const DURATION: Duration = Duration::from_millis(transitions::DURATION_MS);
-
 #[derive(Debug, Clone, Copy)]
 struct Change {
     at: Instant,
@@ -29,7 +27,9 @@ pub(super) struct UnreadChanges(Mutex<BTreeMap<String, Change>>);
 impl UnreadChanges {
     fn recent(&self) -> MutexGuard<'_, BTreeMap<String, Change>> {
         let mut changes = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        changes.retain(|_, change| change.at.elapsed() < DURATION);
+        changes.retain(|_, change| {
+            change.at.elapsed() < Duration::from_millis(transitions::duration_ms(change.is_creation))
+        });
         changes
     }
 
