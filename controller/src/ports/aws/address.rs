@@ -3,11 +3,12 @@
 use std::borrow::Cow;
 
 use axum::http::{HeaderMap, Method, Uri, header};
+use axum::response::Response;
 use drydock_protocols::{Model, NO_WIRE, Protocol, action};
 
 use super::failure::Failure;
-use super::scope;
 use super::services::{self, Service};
+use super::{queues, scope};
 use crate::metrics::UNKNOWN;
 
 /// Of one request.
@@ -100,12 +101,25 @@ impl Address {
         }
     }
 
-    /// Whether a GET has a form in its query. It must be signed in a header, because any page can make a browser fetch a URL.
+    /// Whether a GET has a form in its query. No page may be able to make a browser send it.
     pub(super) fn is_asked_in_query(&self, uri: &Uri, headers: &HeaderMap) -> bool {
         matches!(self.protocol, Protocol::Query | Protocol::Ec2)
             && uri.query().is_some()
-            && scope::service(headers).is_some()
+            && (scope::service(headers).is_some() || (self.is_sqs() && queues::is_presigned(uri, headers)))
             && self.is_asked(&Method::POST, uri.path())
+    }
+
+    fn is_sqs(&self) -> bool {
+        self.service.as_ref().is_ok_and(|service| service.signing == queues::SQS)
+    }
+
+    /// A failure in the form that the client expects.
+    pub(super) fn refusal(&self, failure: Failure, id: &str) -> Response {
+        if self.is_sqs() {
+            queues::refusal(failure, self.protocol, self.model(), id)
+        } else {
+            failure.told(self.protocol, self.model(), id)
+        }
     }
 
     /// The queue's name in a request that is sent to a queue's URL, as some clients of SQS do.

@@ -20,6 +20,7 @@ mod live_tail;
 mod logins;
 mod other_cloud;
 mod passage;
+mod queues;
 mod recorded;
 mod refusal;
 pub(crate) mod registry;
@@ -222,7 +223,7 @@ async fn any(State(port): State<Port>, request: Request) -> Response {
     };
     let exception = answered.as_ref().err().map(Failure::exception);
     port.core.metrics.requests.answered(Face::Aws, address.counted(), exception, begun.elapsed());
-    let mut response = answered.unwrap_or_else(|failure| failure.told(address.protocol, address.model(), &id));
+    let mut response = answered.unwrap_or_else(|failure| address.refusal(failure, &id));
     if address.is_recorded(&port.core.view.now().state) {
         response.headers_mut().insert(recorded::HEADER, HeaderValue::from_static("true"));
     }
@@ -247,6 +248,9 @@ async fn answer(port: &Port, address: &mut Address, head: &Parts, body: Body, id
     let (service, operation) = address.open(&parameters)?;
     let Parts { uri, headers, .. } = head;
     let mut caller = gate.caller(core, head, Payload::Whole(&bytes), service.signing).await?;
+    if service.signing == queues::SQS && head.method == Method::GET && uri.path() != "/" {
+        queues::check_action(&operation.name, service.name_of(&operation.name).is_some())?;
+    }
     // The buckets that AWS publishes are ECS's.
     if service.is_ecs() {
         gate.admit(&operation.name, &caller)?;
