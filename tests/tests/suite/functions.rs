@@ -1,6 +1,8 @@
 //! Lambda functions on real processes. The gate's tests have simulated environments. The others run AWS's runtime client for Python, and a
 //! shell script, on Docker.
 
+use std::io::{Read as _, Write as _};
+use std::net::TcpStream;
 use std::process::Command;
 
 use anyhow::{Context as _, Result, ensure};
@@ -44,6 +46,15 @@ fn invoke(controller: &Member, name: &str, event: &Value) -> Result<Value> {
     answer.json()
 }
 
+/// The bytes of a whole response, which needn't be text.
+fn download(controller: &Member, path: &str) -> Result<Vec<u8>> {
+    let mut connection = TcpStream::connect(&controller.aws_address)?;
+    write!(connection, "GET /{path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")?;
+    let mut response = Vec::new();
+    connection.read_to_end(&mut response)?;
+    Ok(response)
+}
+
 fn applied(controller: &Member) -> Result<u64> {
     let page = aws_port::get(&controller.aws_address, "/metrics")?.body;
     Ok(page.lines().find_map(|line| line.strip_prefix("drydock_raft_applied_index ")).unwrap().parse()?)
@@ -65,7 +76,7 @@ async fn warm_invocations_use_one_task_and_write_nothing() -> Result<()> {
     assert!(ask(leader, "GET", "/echo", &Value::Null)?.body.contains("hunter2"));
     let location = ask(leader, "GET", "/echo", &Value::Null)?.json()?["Code"]["Location"].take();
     let path = location.as_str().and_then(|url| url.splitn(4, '/').nth(3)).context("no URL for the code")?;
-    assert_eq!(aws_port::get(&leader.aws_address, &format!("/{path}"))?.status, 200);
+    assert!(download(leader, path)?.ends_with(&zip::write(&[("a.py", 0o100_644, b"")])?));
     assert!(aws_port::get(&leader.aws_address, &format!("/{path}AAAA"))?.body.contains("AccessDenied"));
     assert_eq!(Run::of(Command::new("grep").args(["-rlF", "hunter2"]).arg(cluster.folder()))?.stdout, "");
 
