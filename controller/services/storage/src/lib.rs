@@ -80,6 +80,7 @@ pub static SERVICE: Service = Service {
         &s3::setting_rules::VERSIONING,
         &s3::setting_rules::WEBSITE,
     ],
+    described: s3::DESCRIBED,
     integration: Some(&blobs::Stored),
     resource_types: &[resource_types::TYPES, dynamodb::TYPES, ecr::TYPES],
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_KEPT_DATA)

@@ -14,7 +14,8 @@ pub struct Described {
     pub kind: &'static str,
     /// An application expects the resource to do work, so it is worth a line even if no service is known to use it.
     pub is_notable: bool,
-    /// Describes one resource. Of a kind that acts, only resources with a consequence are listed.
+    /// Describes one resource. Of a kind that acts, only resources with a consequence are listed. An entry without a name gets
+    /// that of its row.
     pub describe: fn(&Records<'_>, &Members) -> Entry,
 }
 
@@ -68,8 +69,11 @@ pub(crate) fn describe(
         state.documents_from::<RecordedResource>(scope, &prefix, "").filter_map(move |(name, row)| {
             let mut entry = match described {
                 Some(one) => (one.describe)(&records, &serde_json::from_str(&row.json).unwrap_or_default()),
-                None => Entry::new(&name[prefix.len()..].replace('\0', "/"), kind.promises, Vec::new()),
+                None => Entry::new("", kind.promises, Vec::new()),
             };
+            if entry.summary.name.is_empty() {
+                entry.summary.name = name[prefix.len()..].replace('\0', "/");
+            }
             entry.summary.region.clone_from(&scope.region);
             entry.summary.kind = format!("{} {}", service.title, kind.name);
             (!kind.acts || !entry.summary.consequence.is_empty()).then_some(entry)

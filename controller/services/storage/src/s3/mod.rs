@@ -19,18 +19,28 @@ mod tags;
 mod uploads;
 mod versions;
 
-use drydock_kit::table::{Does, Endpoint, Kind, Operation, Pages, Records, Row, Table, Tagging};
+use drydock_kit::table::{Described, Does, Endpoint, Kind, Operation, Pages, Records, Row, Table, Tagging};
 use drydock_kit::{AwsError, Protocol, SCHEMA_KEPT_DATA, refused};
+use drydock_state::query::catalog::Entry;
 
 use crate::blobs::{Blob, TAG_BUCKET, UNTAG_BUCKET};
 
 const BUCKET: &str = "bucket";
 const OBJECT: &str = "object";
-const SETTING: &str = "bucket setting";
-const CORS_RULES: &str = "CORS configuration";
-const NOTIFICATIONS: &str = "notification configuration";
-const PROTECTION: &str = "versioning or Object Lock configuration";
+/// The rows of all settings have this kind's name, so [`DESCRIBED`] tells them apart.
+const ACTIVE_SETTING: &str = "bucket setting";
+const SETTING: &str = "other bucket setting";
 const GRANTS: &str = "access control list";
+
+pub(super) const DESCRIBED: &[Described] = &[Described {
+    service: &TABLE,
+    kind: ACTIVE_SETTING,
+    is_notable: false,
+    describe: |records, stored| {
+        let consequence = if settings::is_only_recorded(stored) { records.kind(SETTING).promises } else { "" };
+        Entry::new("", consequence, Vec::new())
+    },
+}];
 
 /// What the operations of a setting do.
 macro_rules! put {
@@ -67,26 +77,14 @@ pub(super) const TABLE: Table = Table {
             ..Kind::PLAIN
         },
         Kind {
+            name: ACTIVE_SETTING,
+            acts: true,
+            promises: "[versioning, Object Lock, CORS rules and notifications](../services/s3.md) have an effect",
+            ..Kind::PLAIN
+        },
+        Kind {
             name: SETTING,
             promises: "no policy, encryption, website or other setting has an effect, and only noncurrent versions expire",
-            ..Kind::PLAIN
-        },
-        Kind {
-            name: CORS_RULES,
-            acts: true,
-            promises: "it [admits web pages](../services/s3.md#browsers)",
-            ..Kind::PLAIN
-        },
-        Kind {
-            name: NOTIFICATIONS,
-            acts: true,
-            promises: "[notifications are sent](../services/s3.md#notifications)",
-            ..Kind::PLAIN
-        },
-        Kind {
-            name: PROTECTION,
-            acts: true,
-            promises: "it [keeps versions](../services/s3.md#versions)",
             ..Kind::PLAIN
         },
         Kind { name: GRANTS, promises: "the ACL isn't enforced", ..Kind::PLAIN },
@@ -150,9 +148,9 @@ pub(super) const TABLE: Table = Table {
         Operation::new("GetBucketAnalyticsConfiguration", get!(ANALYTICS), SETTING, "{}"),
         Operation::new("ListBucketAnalyticsConfigurations", list!(ANALYTICS), SETTING, "{}"),
         Operation::new("DeleteBucketAnalyticsConfiguration", delete!(ANALYTICS), SETTING, "{}"),
-        Operation::new("PutBucketCors", put!(CORS), CORS_RULES, "{}"),
-        Operation::new("GetBucketCors", get!(CORS), CORS_RULES, "{}"),
-        Operation::new("DeleteBucketCors", delete!(CORS), CORS_RULES, "{}"),
+        Operation::new("PutBucketCors", put!(CORS), ACTIVE_SETTING, "{}"),
+        Operation::new("GetBucketCors", get!(CORS), ACTIVE_SETTING, "{}"),
+        Operation::new("DeleteBucketCors", delete!(CORS), ACTIVE_SETTING, "{}"),
         Operation::new("PutBucketEncryption", put!(ENCRYPTION), SETTING, "{}"),
         Operation::new("GetBucketEncryption", get!(ENCRYPTION), SETTING, "{}"),
         Operation::new("DeleteBucketEncryption", delete!(ENCRYPTION), SETTING, "{}"),
@@ -174,9 +172,9 @@ pub(super) const TABLE: Table = Table {
         Operation::new("GetBucketMetricsConfiguration", get!(METRICS), SETTING, "{}"),
         Operation::new("ListBucketMetricsConfigurations", list!(METRICS), SETTING, "{}"),
         Operation::new("DeleteBucketMetricsConfiguration", delete!(METRICS), SETTING, "{}"),
-        Operation::new("PutBucketNotificationConfiguration", Does::Decide(notifications::put), NOTIFICATIONS, "{}")
+        Operation::new("PutBucketNotificationConfiguration", Does::Decide(notifications::put), ACTIVE_SETTING, "{}")
             .rewritten(notifications::normalize),
-        Operation::new("GetBucketNotificationConfiguration", get!(NOTIFICATION), NOTIFICATIONS, "{}"),
+        Operation::new("GetBucketNotificationConfiguration", get!(NOTIFICATION), ACTIVE_SETTING, "{}"),
         Operation::new("PutBucketOwnershipControls", put!(OWNERSHIP), SETTING, "{}"),
         Operation::new("GetBucketOwnershipControls", get!(OWNERSHIP), SETTING, "{}"),
         Operation::new("DeleteBucketOwnershipControls", delete!(OWNERSHIP), SETTING, "{}"),
@@ -191,13 +189,13 @@ pub(super) const TABLE: Table = Table {
         Operation::new("PutBucketTagging", put!(TAGGING), SETTING, "{}").prepared(tags::check_of_bucket),
         Operation::new("GetBucketTagging", get!(TAGGING), SETTING, "{}"),
         Operation::new("DeleteBucketTagging", delete!(TAGGING), SETTING, "{}"),
-        Operation::new("PutBucketVersioning", put!(VERSIONING), PROTECTION, "{}"),
-        Operation::new("GetBucketVersioning", get!(VERSIONING), PROTECTION, "{}"),
+        Operation::new("PutBucketVersioning", put!(VERSIONING), ACTIVE_SETTING, "{}"),
+        Operation::new("GetBucketVersioning", get!(VERSIONING), ACTIVE_SETTING, "{}"),
         Operation::new("PutBucketWebsite", put!(WEBSITE), SETTING, "{}"),
         Operation::new("GetBucketWebsite", get!(WEBSITE), SETTING, "{}"),
         Operation::new("DeleteBucketWebsite", delete!(WEBSITE), SETTING, "{}"),
-        Operation::new("PutObjectLockConfiguration", put!(LOCK), PROTECTION, "{}"),
-        Operation::new("GetObjectLockConfiguration", get!(LOCK), PROTECTION, "{}"),
+        Operation::new("PutObjectLockConfiguration", put!(LOCK), ACTIVE_SETTING, "{}"),
+        Operation::new("GetObjectLockConfiguration", get!(LOCK), ACTIVE_SETTING, "{}"),
         Operation::new("PutPublicAccessBlock", put!(PUBLIC), SETTING, "{}").rewritten(settings::add_defaults),
         Operation::new("GetPublicAccessBlock", get!(PUBLIC), SETTING, "{}"),
         Operation::new("DeletePublicAccessBlock", delete!(PUBLIC), SETTING, "{}"),

@@ -143,6 +143,15 @@ impl Setting {
     }
 }
 
+/// Whether a stored setting promises an effect that it lacks. The stored fields tell which setting it is.
+pub(super) fn is_only_recorded(stored: &Members) -> bool {
+    const OF_INNER_SETTINGS: [&str; 6] =
+        ["Grants", "IndexDocument", "LoggingEnabled", "Payer", "RedirectAllRequestsTo", "Rules"];
+    let of_whole_settings =
+        [ANALYTICS, ENCRYPTION, INVENTORY, METRICS, POLICY, REPLICATION, TIERING].map(|setting| setting.member);
+    OF_INNER_SETTINGS.into_iter().chain(of_whole_settings).any(|field| stored.contains_key(field))
+}
+
 fn read_token(token: &str) -> Result<String, AwsError> {
     let id = STANDARD.decode(token).ok().and_then(|bytes| String::from_utf8(bytes).ok());
     id.ok_or_else(|| refused("InvalidArgument", "The continuation token provided is incorrect"))
