@@ -1,11 +1,15 @@
 //! Explains an invalid event pattern in EventBridge's words, with the place of the mistake. The kit's parser decides what is valid, but
 //! its messages are part of released entries and have no places.
 
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use serde_json::Value;
 
 const NOT_A_VALUE: &str = "Value of anything-but must be an array or single string/number value.";
+const TOO_COMPLEX: &str = "Rule is too complex - try using fewer wildcard characters or fewer repeating character sequences after a wildcard character";
+/// The lowest [`complexity`] that AWS is known to refuse. It doesn't publish its limit.
+const REFUSED_COMPLEXITY: usize = 11;
 
 type Step = Result<(), String>;
 
@@ -136,9 +140,10 @@ impl<'a> Reader<'a> {
 
     fn wildcard(&self) -> Step {
         let unescaped = self.text_for("wildcard")?.replace("\\\\", "__").replace("\\*", "__");
-        unescaped
-            .find("**")
-            .map_or(Ok(()), |at| Err(self.wrong(&format!("Consecutive wildcard characters at pos {}", at + 1))))
+        if let Some(at) = unescaped.find("**") {
+            return Err(self.wrong(&format!("Consecutive wildcard characters at pos {}", at + 1)));
+        }
+        if complexity(&unescaped) >= REFUSED_COMPLEXITY { Err(TOO_COMPLEX.to_owned()) } else { Ok(()) }
     }
 
     fn bounds(&mut self) -> Step {
@@ -188,6 +193,15 @@ impl<'a> Reader<'a> {
             _ => Err(self.wrong(&format!("Unsupported anything-but pattern: {operator}"))),
         }
     }
+}
+
+/// At least this many prefixes of a wildcard can match one text: those that end with a star, and those with one more, equal character.
+fn complexity(wildcard: &str) -> usize {
+    let mut followers = BTreeMap::<char, usize>::new();
+    for letter in wildcard.split('*').skip(1).filter_map(|part| part.chars().next()) {
+        *followers.entry(letter).or_default() += 1;
+    }
+    wildcard.matches('*').count() + followers.into_values().max().unwrap_or(0)
 }
 
 fn cidr(block: &str) -> Step {

@@ -186,9 +186,7 @@ impl Invocation {
                 "Invoke",
                 json!({ "FunctionName": self.target_arn, "InvocationType": "Event", "Payload": input }),
             ),
-            Kind::StateMachine => {
-                ("stepfunctions", "StartExecution", json!({ "stateMachineArn": self.target_arn, "input": input }))
-            }
+            Kind::StateMachine => ("stepfunctions", "StartExecution", self.execution(apply, input, event)),
             Kind::Stream => ("kinesis", "PutRecord", targets::put_into_stream(target, cause, input, event)),
             Kind::DeliveryStream(name) => ("firehose", "PutRecord", targets::put_into_delivery_stream(name, input)),
             Kind::Pipeline(name) => ("codepipeline", "StartPipelineExecution", targets::start_pipeline(name, input)),
@@ -225,6 +223,15 @@ impl Invocation {
             (self.service, self.operation, self.request) = (service.to_owned(), operation.to_owned(), render(request));
         }
         Ok(result?)
+    }
+
+    /// The request of StartExecution. A rule's execution is named after its event.
+    fn execution(&self, apply: &mut Apply<'_>, input: &str, event: &Value) -> Value {
+        let mut request = json!({ "stateMachineArn": self.target_arn, "input": input });
+        if apply.schema >= SCHEMA_KEPT_DATA && self.trigger.starts_with(RULES) {
+            request["name"] = format!("{:.36}_{}", event.text("id"), apply.ids.uuid()).into();
+        }
+        request
     }
 
     /// As on AWS, an event that came from another bus isn't forwarded again.

@@ -31,13 +31,17 @@ pub(crate) static PATTERN: Restriction = Restriction {
 };
 pub(crate) static MISSING_BUS: Restriction = Restriction {
     name: "events-missing-bus",
-    operations: &["events:ListRules"],
+    operations: &["events:ListArchives", "events:ListRules"],
     resource_type: "AWS::Events::EventBus",
-    resource: |_, request| request.get("EventBusName").map(bus_in),
-    judge: |query, request| find_bus(query, &request["EventBusName"]),
+    resource: |_, request| listed_bus(request).map(bus_in),
+    judge: |query, request| listed_bus(request).map_or(Ok(()), |bus| find_bus(query, bus)),
     concerns: Concern::Request,
     stands: |query, name| find_bus(query, &name.into()).is_err(),
 };
+
+fn listed_bus(request: &Value) -> Option<&Value> {
+    request.get("EventBusName").or(request.get("EventSourceArn"))
+}
 
 fn find_bus(query: &Query<'_>, name: &Value) -> Result<(), AwsError> {
     describe_bus(&Records::new(&super::TABLE, query.state, query.scope), &set(json!({ "Name": name }))).map(drop)
