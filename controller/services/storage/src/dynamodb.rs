@@ -74,7 +74,9 @@ pub(super) const TABLE: Table = Table {
     operations: &[
         tables::extend(&tables::CREATE, tables::create).rewritten(tables::resolve_key),
         Operation::new("DescribeTable", Does::Answer(description::describe_table), TABLE_KIND, ""),
-        tables::extend(&tables::UPDATE, tables::update).rewritten(tables::resolve_key),
+        tables::extend(&tables::UPDATE, tables::update)
+            .screened(tables::screen_replicas)
+            .rewritten(tables::resolve_key),
         tables::extend(&tables::DELETE, tables::delete),
         Operation::new("ListTables", Does::List, TABLE_KIND, r#"{ "TableNames": ["{TableName}"] }"#),
         Operation::new("DescribeContinuousBackups", Does::Answer(settings::describe_backups), TABLE_KIND, ""),

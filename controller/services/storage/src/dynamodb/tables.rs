@@ -46,6 +46,14 @@ pub(super) fn resolve_key(query: &Query<'_>, request: &mut Members) -> Result<()
     Ok(())
 }
 
+/// Earlier releases accept a replica and never create it, which must not pass for AWS's behaviour.
+pub(super) fn screen_replicas(query: &Query<'_>, request: &Members) -> Result<(), AwsError> {
+    if query.state.settings().like_aws && !items(request, "ReplicaUpdates").is_empty() {
+        return Err(refused(TABLE.invalid, "Drydock doesn't support replicas of a table in other regions."));
+    }
+    Ok(())
+}
+
 fn records<'a>(apply: &'a Apply<'_>) -> Records<'a> {
     Records { now: apply.now, ..Records::new(&TABLE, apply.state, apply.scope) }
 }
