@@ -302,6 +302,7 @@ impl<'a> Call<'a> {
         members["Region"] = json!(caller.scope.region);
         let mut caller = Caller { scope: home.clone(), ..caller };
         authorize(port, &mut caller, operation, &members)?;
+        fields::refuse_customer_keys(&members)?;
         if members["BypassGovernanceRetention"] == true {
             for object in members["Delete"]["Objects"].as_array().map_or(std::slice::from_ref(&members), Vec::as_slice)
             {
