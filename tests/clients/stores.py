@@ -55,6 +55,14 @@ def parameters():
     ssm.remove_tags_from_resource(ResourceType="Parameter", ResourceId="/prod/db", TagKeys=["team"])
     assert ssm.list_tags_for_resource(ResourceType="Parameter", ResourceId="/prod/db")["TagList"] == [{"Key": "a", "Value": "1"}]
     refused("UnsupportedOperationException", "DescribeMaintenanceWindows", ssm.describe_maintenance_windows)
+    ssm.put_parameter(Name="mode", Type="String", Value="one")
+    assert ssm.label_parameter_version(Name="/mode", Labels=["stable", "1st"])["InvalidLabels"] == ["1st"]
+    ssm.put_parameter(Name="mode", Value="two", Overwrite=True)
+    assert ssm.get_parameter(Name="mode:stable")["Parameter"]["Value"] == "one"
+    ssm.label_parameter_version(Name="mode", Labels=["stable"])
+    assert ssm.get_parameter(Name="mode:stable")["Parameter"]["Value"] == "two"
+    assert ssm.unlabel_parameter_version(Name="mode", ParameterVersion=2, Labels=["stable"])["RemovedLabels"] == ["stable"]
+    ssm.delete_parameter(Name="/mode")
     # Another region is another store.
     refused("ParameterNotFound", "", client("ssm", "eu-west-1").get_parameter, Name="/prod/db")
     deleted = ssm.delete_parameters(Names=["/many/00", "nothing"])

@@ -56,6 +56,8 @@ const UNCOVERED: &[(&str, &str)] = &[
     ("resourcegroupstaggingapi:TagResources", "a controller must divide it"),
     ("resourcegroupstaggingapi:UntagResources", "a controller must divide it"),
     ("sqs:DiscardPart", "only a timer calls it"),
+    ("ssm:LabelParameterVersion", "a controller must seal the parameter"),
+    ("ssm:UnlabelParameterVersion", "a controller must seal the parameter"),
     ("xray:BatchGetTraces", "traces are outside the state"),
     ("xray:GetSamplingTargets", "traces are outside the state"),
     ("xray:GetServiceGraph", "traces are outside the state"),
