@@ -254,38 +254,12 @@ impl Reader<'_> {
             ("sns", _) => self.arns("", &["TopicArn", "TargetArn", "SubscriptionArn", "ResourceArn", "Name"]),
             ("lambda", operation) if operation.contains("LayerVersion") => self.layers(),
             ("lambda", _) => self.texts(&["FunctionName", "Resource"]).map(|name| self.function(name)).collect(),
-            ("states", "CreateStateMachine") => self.arns("stateMachine:", &["name"]),
-            ("states", "CreateActivity") => self.arns("activity:", &["name"]),
-            ("states", "CreateStateMachineAlias") => {
-                let version = self.request["routingConfiguration"][0]["stateMachineVersionArn"].as_str();
-                version
-                    .and_then(|arn| arn.rsplit_once(':'))
-                    .map(|(machine, _)| machine.to_owned())
-                    .into_iter()
-                    .collect()
-            }
-            ("states", _) => self.arns(
-                "",
-                &[
-                    "stateMachineArn",
-                    "stateMachineAliasArn",
-                    "stateMachineVersionArn",
-                    "executionArn",
-                    "activityArn",
-                    "resourceArn",
-                ],
-            ),
+            ("states", _) => self.of_states(),
             ("codebuild", _) => {
                 let named = self.texts(&["projectName", "name", "names", "id", "ids"]);
                 named.map(|name| self.arn("project/", short_name(name).split(':').next().unwrap_or(name))).collect()
             }
-            ("dynamodb", "ListStreams") => Vec::new(),
-            ("dynamodb", "DescribeStream" | "GetShardIterator") => self.arns("", &["StreamArn"]),
-            ("dynamodb", "GetRecords") => {
-                let streams = self.texts(&["ShardIterator"]).filter_map(|iterator| iterator.split('|').next());
-                streams.map(|stream| self.arn("", stream)).collect()
-            }
-            ("dynamodb", _) => self.arns("table/", &["TableName", "ResourceArn"]),
+            ("dynamodb", _) => self.of_dynamodb(),
             ("firehose", _) => self.arns("deliverystream/", &["DeliveryStreamName"]),
             ("kinesis", _) => self.of_kinesis(),
             ("kms", "ListAliases") => Vec::new(),
@@ -313,15 +287,7 @@ impl Reader<'_> {
             ("secretsmanager", _) => {
                 self.texts(&["SecretId", "SecretIdList", "Name"]).map(|id| self.secret(id)).collect()
             }
-            ("logs", "StartLiveTail") => self.arns("log-group:", &["logGroupIdentifiers"]),
-            ("logs", _) => {
-                let stream = self.texts(&["logStreamName"]).next().unwrap_or_default();
-                let groups = match self.operation {
-                    "StartQuery" => self.arns("log-group:", &["logGroupName", "logGroupNames", "logGroupIdentifiers"]),
-                    _ => self.arns("log-group:", &["logGroupName", "logGroupIdentifier"]),
-                };
-                groups.iter().map(|group| format!("{}:log-stream:{stream}", group.trim_end_matches(":*"))).collect()
-            }
+            ("logs", _) => self.of_logs(),
             ("events", "PutEvents") => {
                 let buses = items(&self.request["Entries"])
                     .iter()
@@ -340,6 +306,58 @@ impl Reader<'_> {
             ]),
             ("monitoring", _) => self.arns("alarm:", &["AlarmName", "AlarmNames", "ResourceARN"]),
             _ => Vec::new(),
+        }
+    }
+
+    fn of_states(&self) -> Vec<String> {
+        match self.operation {
+            "CreateStateMachine" => self.arns("stateMachine:", &["name"]),
+            "CreateActivity" => self.arns("activity:", &["name"]),
+            "CreateStateMachineAlias" => {
+                let version = self.request["routingConfiguration"][0]["stateMachineVersionArn"].as_str();
+                version
+                    .and_then(|arn| arn.rsplit_once(':'))
+                    .map(|(machine, _)| machine.to_owned())
+                    .into_iter()
+                    .collect()
+            }
+            _ => self.arns(
+                "",
+                &[
+                    "stateMachineArn",
+                    "stateMachineAliasArn",
+                    "stateMachineVersionArn",
+                    "executionArn",
+                    "activityArn",
+                    "resourceArn",
+                ],
+            ),
+        }
+    }
+
+    fn of_dynamodb(&self) -> Vec<String> {
+        match self.operation {
+            "ListStreams" => Vec::new(),
+            "DescribeStream" | "GetShardIterator" => self.arns("", &["StreamArn"]),
+            "GetRecords" => {
+                let streams = self.texts(&["ShardIterator"]).filter_map(|iterator| iterator.split('|').next());
+                streams.map(|stream| self.arn("", stream)).collect()
+            }
+            _ => self.arns("table/", &["TableName", "ResourceArn"]),
+        }
+    }
+
+    fn of_logs(&self) -> Vec<String> {
+        match self.operation {
+            "StartLiveTail" => self.arns("log-group:", &["logGroupIdentifiers"]),
+            _ => {
+                let stream = self.texts(&["logStreamName"]).next().unwrap_or_default();
+                let groups = match self.operation {
+                    "StartQuery" => self.arns("log-group:", &["logGroupName", "logGroupNames", "logGroupIdentifiers"]),
+                    _ => self.arns("log-group:", &["logGroupName", "logGroupIdentifier"]),
+                };
+                groups.iter().map(|group| format!("{}:log-stream:{stream}", group.trim_end_matches(":*"))).collect()
+            }
         }
     }
 
