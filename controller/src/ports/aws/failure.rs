@@ -230,7 +230,10 @@ impl Failure {
     pub(super) fn told(self, protocol: Protocol, model: &Model<'_>, id: &str) -> Response {
         let mut document: Map<String, Value> = *self.fields.unwrap_or_default();
         document.insert("__type".to_owned(), Value::String(self.exception.clone()));
-        if !self.message.is_empty() && (protocol != Protocol::Json10 || !document.contains_key("Message")) {
+        // KMS and Systems Manager omit an empty message. ECS sends it.
+        let omitting = ["KMS", "InvalidCiphertext", "UnsupportedOperation", "InvalidGrant", "Parameter"];
+        let is_omitted = self.message.is_empty() && omitting.iter().any(|start| self.exception.starts_with(start));
+        if !is_omitted && (protocol != Protocol::Json10 || !document.contains_key("Message")) {
             document.insert("message".to_owned(), Value::String(self.message));
         }
         if !self.resource_ids.is_empty() {
