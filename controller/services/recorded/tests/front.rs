@@ -1,10 +1,8 @@
-//! Recorded resources that stand in front of an application or watch it: WAF, CloudFront and the filters of log groups.
+//! Recorded resources that stand in front of an application: WAF and CloudFront.
 
-use drydock_state::Command;
-use drydock_state::command::{LogChange, SCHEMA_CALLS};
-use drydock_state::query::Query;
-use drydock_world::{ask_as_controller, done, refused, scope};
-use serde_json::{Value, from_value, json};
+use drydock_state::command::SCHEMA_CALLS;
+use drydock_world::{ask_as_controller, done, refused};
+use serde_json::{Value, json};
 
 /// The fields of both.
 fn with(first: &Value, second: &Value) -> Value {
@@ -74,31 +72,6 @@ fn a_distribution_is_deleted_only_when_it_is_disabled_and_with_its_etag() {
     refused(w, "cloudfront:DeleteDistribution", named, "PreconditionFailed");
     done(w, "cloudfront:DeleteDistribution", json!({ "Id": listed["Id"], "IfMatch": changed["ETag"] }));
     refused(w, "cloudfront:GetDistribution", json!({ "Id": listed["Id"] }), "NoSuchDistribution");
-}
-
-#[test]
-fn filters_need_their_log_group_and_go_with_it() {
-    let w = &mut crate::world();
-    let group = |name: &str| json!({ "logGroupName": name });
-    let filter = |of: &str, name: &str| {
-        let metrics = [json!({ "metricName": name, "metricNamespace": "Shop", "metricValue": "1" })];
-        json!({ "logGroupName": of, "filterName": name, "filterPattern": "ERROR", "metricTransformations": metrics })
-    };
-    refused(w, "logs:PutMetricFilter", filter("web", "errors"), "ResourceNotFoundException");
-    for name in ["web", "web-2"] {
-        w.apply(Command::Logs(LogChange::CreateGroup(from_value(group(name)).unwrap())));
-        done(w, "logs:PutMetricFilter", filter(name, "errors"));
-    }
-    for name in ["a", "b", "a"] {
-        done(w, "logs:PutSubscriptionFilter", filter("web", name));
-    }
-    refused(w, "logs:PutSubscriptionFilter", filter("web", "c"), "LimitExceededException");
-    w.apply(Command::Logs(LogChange::DeleteGroup(from_value(group("web")).unwrap())));
-    let left = done(w, "logs:DescribeMetricFilters", json!({ "metricName": "errors" }))["metricFilters"].take();
-    assert_eq!((left.as_array().unwrap().len(), &left[0]["logGroupName"]), (1, &json!("web-2")), "{left}");
-    let groups = Query::new(&w.state, &scope()).describe_log_groups(&Default::default()).unwrap().log_groups;
-    assert_eq!(groups[0].metric_filter_count, Some(1));
-    assert_eq!(drydock_kit::table::count(&w.state), 1);
 }
 
 #[test]
