@@ -112,6 +112,15 @@ fn malformed(message: &str) -> AwsError {
     refused("AuthorizationQueryParametersError", message)
 }
 
+/// Whether a parameter's name has an escaped letter, digit or hyphen. Signatures cover decoded names, but routes compare names as they
+/// are sent, so a URL that was signed for `?tagging` would otherwise read the object itself as `?%74agging`.
+fn has_disguised_name(query: &str) -> bool {
+    let names = query.split('&').filter_map(|pair| pair.split('=').next());
+    let escapes = names.flat_map(|name| name.split('%').skip(1));
+    let mut bytes = escapes.filter_map(|escape| u8::from_str_radix(escape.get(..2)?, 16).ok());
+    bytes.any(|byte| byte.is_ascii_alphanumeric() || byte == b'-')
+}
+
 /// A request whose query has a signature.
 pub(super) struct Url<'a> {
     head: &'a Parts,
@@ -145,6 +154,7 @@ impl<'a> Url<'a> {
             Err(error) if port.gate.wants_signatures(core) => return Err(error.into()),
             Err(error) => (Claim::default(), Some(error)),
         };
+        let flaw = flaw.or_else(|| self.head.uri.query().is_some_and(has_disguised_name).then(|| claim.mismatch()));
         let caller = claim.signer(port, self.head, self.get(TOKEN), flaw.as_ref()).await?;
         if let Some(flaw) = flaw {
             core.host().tolerate(&core.scope, &PRESIGNED_URL, &format!("s3:{operation}"), route::bucket(path), flaw)?;
@@ -267,4 +277,19 @@ fn expiry(end: u64, now: Millis) -> Option<AwsError> {
             .with("Expires", shown(end))
             .with("ServerTime", shown(now / 1_000))
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::has_disguised_name;
+
+    #[test]
+    fn only_needless_escapes_in_names_are_disguises() {
+        for query in ["%74agging", "partNumber=1&upload%49d=a", "if%2dnone-match=*"] {
+            assert!(has_disguised_name(query), "{query}");
+        }
+        for query in ["", "tagging", "prefix=%74", "x-amz-meta-a%21=b", "a%", "a%7"] {
+            assert!(!has_disguised_name(query), "{query}");
+        }
+    }
 }
