@@ -96,12 +96,16 @@ fn is_refused(state: &State, scope: &Scope, role: &str, lack: &Denial) -> bool {
     drydock_check::permissions::is_refused(&Account::new(Query::new(state, scope)), role, lack)
 }
 
-/// Whether the policy of a queue, a topic or a function lets the rule or the bucket with this ARN deliver to it.
+/// Whether the policy of a queue, a topic or a function lets the rule, the bucket or the log group with this ARN deliver to it.
 pub(super) fn admits_source(policy: &Value, scope: &Scope, source: &str, action: &str, resource: &str) -> bool {
     let mut context = Context::default();
     context.set("aws:SourceArn", source);
     context.set("aws:SourceAccount", scope.account.as_str());
-    let name = if source.split(':').nth(2) == Some("s3") { "s3.amazonaws.com" } else { "events.amazonaws.com" };
+    let name = match source.split(':').nth(2) {
+        Some("s3") => "s3.amazonaws.com",
+        Some("logs") => "logs.amazonaws.com",
+        _ => "events.amazonaws.com",
+    };
     let principal = Principal::Service { name, region: &scope.region };
     // A delivery inside the cluster has no transport that such statements could test.
     let policy = Policy::parse("the resource's policy", &policy.to_string()).without_guardrails();
@@ -138,4 +142,25 @@ pub(super) fn still_missing(state: &State, scope: &Scope, role: &str, recorded: 
         })
     });
     still_missing.take(MISSING_PERMISSIONS_SHOWN_MAX).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use drydock_model::arn::Scope;
+    use serde_json::json;
+
+    use super::admits_source;
+
+    #[test]
+    fn a_log_group_is_admitted_only_as_its_own_service() {
+        let scope = Scope { region: "us-east-1".into(), account: "123456789012".into() };
+        let group = "arn:aws:logs:us-east-1:123456789012:log-group:web:*";
+        let function = "arn:aws:lambda:us-east-1:123456789012:function:ship";
+        let action = "lambda:InvokeFunction";
+        for (service, is_admitted) in [("logs.amazonaws.com", true), ("events.amazonaws.com", false)] {
+            let statement = json!({ "Effect": "Allow", "Principal": { "Service": service }, "Action": action, "Resource": function });
+            let policy = json!({ "Version": "2012-10-17", "Statement": [statement] });
+            assert_eq!(admits_source(&policy, &scope, group, action, function), is_admitted, "{service}");
+        }
+    }
 }
