@@ -29,6 +29,8 @@ const DATA_EVENTS: &[&str] = &[
     "events:PutEvents",
     "firehose:PutRecord",
     "firehose:PutRecordBatch",
+    "kinesis:PutRecord",
+    "kinesis:PutRecords",
     "lambda:InvokeFunction",
     "logs:PutLogEvents",
     "s3:AbortMultipartUpload",
