@@ -228,6 +228,54 @@ impl Database {
         })
     }
 
+    fn query(&self, request: actions::query::QueryRequest) -> Result<String> {
+        // For `ALL_ATTRIBUTES`, the library's query fetches the items itself.
+        let names_attributes = request.projection_expression.is_some() || request.attributes_to_get.is_some();
+        let index = request.index_name.clone().filter(|_| names_attributes);
+        let table = request.table_name.clone();
+        self.with_whole_items(&table, index.as_deref(), || render(&finish(actions::query::execute(&self.0, request))?))
+    }
+
+    fn scan(&self, request: actions::scan::ScanRequest) -> Result<String> {
+        let names_attributes = request.projection_expression.is_some() || request.attributes_to_get.is_some();
+        let selects_all = request.select.as_deref() == Some("ALL_ATTRIBUTES");
+        let index = request.index_name.clone().filter(|_| names_attributes || selects_all);
+        let table = request.table_name.clone();
+        self.with_whole_items(&table, index.as_deref(), || render(&finish(actions::scan::execute(&self.0, request))?))
+    }
+
+    fn is_partial_local_index(&self, table: &str, name: &str) -> Result<bool> {
+        let definitions = self.0.get_table_metadata(table)?.and_then(|metadata| metadata.lsi_definitions);
+        let Some(definitions) = definitions else { return Ok(false) };
+        let indexes: Vec<Index> = parse(&definitions)?;
+        let index = indexes.iter().find(|index| index.index_name == name);
+        let projection_type = index.and_then(|index| index.projection.get("ProjectionType"));
+        Ok(projection_type.is_some_and(|kind| kind.as_str() != Some("ALL")))
+    }
+
+    /// AWS fetches the attributes that a local index lacks from the table, but the library leaves them out. During the read, a view with
+    /// whole items therefore hides the index: SQLite prefers a temporary view to a table of the same name.
+    fn with_whole_items(
+        &self,
+        table: &str,
+        index: Option<&str>,
+        read: impl FnOnce() -> Result<String>,
+    ) -> Result<String> {
+        let Some(index) = index else { return read() };
+        if !self.is_partial_local_index(table, index)? {
+            return read();
+        }
+        let view = format!("{table}::lsi::{index}").replace('"', "\"\"");
+        self.0.conn().execute_batch(&format!(
+            "CREATE TEMP VIEW \"{view}\" (pk, sk, base_pk, base_sk, item_json) AS \
+             SELECT entry.pk, entry.sk, entry.base_pk, entry.base_sk, item.item_json FROM main.\"{view}\" AS entry \
+             CROSS JOIN {table} AS item ON item.pk = entry.base_pk AND item.sk = entry.base_sk"
+        ))?;
+        let response = read();
+        self.0.conn().execute_batch(&format!("DROP VIEW temp.\"{view}\""))?;
+        response
+    }
+
     fn dispatch(&self, operation: &str, body: &str) -> Result<String> {
         let storage = &self.0;
         match operation {
@@ -235,8 +283,8 @@ impl Database {
             "GetItem" => render(&finish(actions::get_item::execute(storage, parse(body)?))?),
             "UpdateItem" => render(&finish(actions::update_item::execute(storage, parse(body)?))?),
             "DeleteItem" => render(&finish(actions::delete_item::execute(storage, parse(body)?))?),
-            "Query" => render(&finish(actions::query::execute(storage, parse(body)?))?),
-            "Scan" => render(&finish(actions::scan::execute(storage, parse(body)?))?),
+            "Query" => self.query(parse(body)?),
+            "Scan" => self.scan(parse(body)?),
             "BatchGetItem" => render(&finish(actions::batch_get_item::execute(storage, parse(body)?))?),
             "BatchWriteItem" => render(&finish(actions::batch_write_item::execute(storage, parse(body)?))?),
             "TransactGetItems" => render(&finish(actions::transact_get_items::execute(storage, parse(body)?))?),
@@ -248,5 +296,43 @@ impl Database {
             "ExecuteTransaction" => render(&finish(actions::execute_transaction::execute(storage, parse(body)?))?),
             _ => Err(fault("the engine has no such operation")),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::{Database, Layout};
+
+    #[test]
+    fn a_local_index_fetches_requested_attributes_from_its_table() {
+        let key = |sort: &str| json!([{ "AttributeName": "shop", "KeyType": "HASH" }, { "AttributeName": sort, "KeyType": "RANGE" }]);
+        let attributes = ["shop", "id", "due"].map(|name| json!({ "AttributeName": name, "AttributeType": "S" }));
+        let index =
+            json!({ "IndexName": "by-due", "KeySchema": key("due"), "Projection": { "ProjectionType": "KEYS_ONLY" } });
+        let table =
+            json!({ "KeySchema": key("id"), "AttributeDefinitions": attributes, "LocalSecondaryIndexes": [index] });
+        let layout: Layout = serde_json::from_value(table).unwrap();
+        let item = json!({ "shop": { "S": "a" }, "id": { "S": "b" }, "due": { "S": "c" }, "price": { "N": "5" } });
+        let database = Database::new().unwrap();
+        database.create_table("orders", &layout).unwrap();
+        database.load("orders", &layout, &[item.to_string()]).unwrap();
+        let read = |operation: &str, mut request: Value| {
+            request["TableName"] = json!("orders");
+            request["IndexName"] = json!("by-due");
+            let body = database.execute(operation, &request.to_string()).unwrap();
+            let mut response: Value = serde_json::from_str(&body).unwrap();
+            response["Items"].take()
+        };
+
+        let query = json!({
+            "KeyConditionExpression": "shop = :shop",
+            "ExpressionAttributeValues": { ":shop": { "S": "a" } },
+            "ProjectionExpression": "price",
+        });
+        assert_eq!(read("Query", query), json!([{ "price": { "N": "5" } }]));
+        assert_eq!(read("Scan", json!({ "Select": "ALL_ATTRIBUTES" })), json!([item]));
+        assert_eq!(read("Scan", json!({})), json!([{ "shop": { "S": "a" }, "id": { "S": "b" }, "due": { "S": "c" } }]));
     }
 }
