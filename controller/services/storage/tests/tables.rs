@@ -1,6 +1,7 @@
 //! What the state does with DynamoDB's items: commits, expiry, deletion and the tables of earlier releases.
 
 use drydock_kit::{SCHEMA_KEPT_DATA, SCHEMA_STRICTER};
+use drydock_state::command::SCHEMA_CALLS;
 use drydock_storage::dynamodb::definition::Definition;
 use drydock_storage::dynamodb::{access, store};
 use drydock_world::{World, ask_as_controller, done, refused};
@@ -104,6 +105,27 @@ fn an_upgrade_keeps_expired_items_and_begins_the_stream() {
     );
     assert_eq!(records(world), json!([]));
     refused(world, "dynamodb:PutItem", put, "ThrottlingException");
+}
+
+#[test]
+fn an_upgrade_keeps_invalid_values_and_items_with_equal_keys_as_text() {
+    let mut world = crate::world().at_schema(SCHEMA_CALLS);
+    let table = create(&mut world);
+    let items = [
+        json!({ "id": { "N": "1" }, "tags": { "SS": [] } }),
+        json!({ "id": { "N": "1.0" } }),
+        json!({ "id": { "N": "1.00" } }),
+    ];
+    for item in items {
+        done(&mut world, "dynamodb:PutItem", json!({ "TableName": "jobs", "Item": item }));
+    }
+    let world = &mut world.at_schema(SCHEMA_KEPT_DATA);
+    ask_as_controller(world, "dynamodb:AdoptTable", &json!({ "TableName": "jobs" })).unwrap();
+    let stored = store::items(&world.state, &world.scope, &table.table_id, "");
+    let adopted: Vec<Value> = stored.map(|(_, item)| item.json.parse().unwrap()).collect();
+    let texts =
+        [r#"{"tags":{"SS":[]}}"#, r#"{"id":{"N":"1"}}"#, r#"{"id":{"N":"1.0"}}"#].map(|text| json!({ "S": text }));
+    assert_eq!(adopted, [json!({ "id": { "N": "1.00" }, "drydock:set-aside": { "L": texts } })]);
 }
 
 #[test]

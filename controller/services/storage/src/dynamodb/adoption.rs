@@ -14,6 +14,8 @@ use crate::dynamodb_streams;
 pub const OPERATION: &str = "AdoptTable";
 /// How often a table with a stream looks whether the upgrade has ended.
 const UPGRADE_POLL_MS: Millis = 10_000;
+/// The attribute for the data of an earlier release that DynamoDB can't represent. It is a list of JSON texts.
+const SET_ASIDE: &str = "drydock:set-aside";
 
 /// A table is adopted by the first request for its items. The readers of a stream can't wait for that request.
 pub(crate) const TIMER: Timer = table::timer(TABLES, |row, query| {
@@ -50,13 +52,40 @@ pub(super) fn adopt(apply: &mut Apply<'_>, table: &Definition) {
     for name in apply.state.names_of::<RecordedResource>(apply.scope, &prefix(table), |_| true) {
         let row = apply.state.document::<RecordedResource>(apply.scope, &name);
         if let Some(mut fields) = row.and_then(|row| serde_json::from_str::<Members>(&row.json).ok()) {
-            let attributes = fields.remove("Item").unwrap_or(Value::Null);
+            let mut attributes = fields.remove("Item").unwrap_or(Value::Null);
             let key = table.layout.key_of(&attributes).unwrap_or_else(|| text(&fields, "Key").to_owned());
+            let displaced = store::item(apply.state, apply.scope, &table.table_id, &key);
+            if let Some(attributes) = attributes.as_object_mut() {
+                set_aside(attributes, displaced.and_then(|item| serde_json::from_str(&item.json).ok()));
+            }
             store::replace(apply, &table.table_id, &key, Some(&mut store::Encoded::new(attributes).into_document()));
         }
         apply.remove_document::<RecordedResource>(apply.scope, &name);
     }
     dynamodb_streams::open(apply, table);
+}
+
+/// Releases accepted invalid values, and told the keys `1` and `1.0` apart. Such values, and the item that has lost its key to this item,
+/// stay readable as text.
+fn set_aside(attributes: &mut Members, displaced: Option<Members>) {
+    let mut texts = Vec::new();
+    if let Some(mut displaced) = displaced {
+        if let Some(earlier) = displaced.get(SET_ASIDE).and_then(|list| list["L"].as_array()) {
+            texts.clone_from(earlier);
+            displaced.remove(SET_ASIDE);
+        }
+        texts.push(json!({ "S": Value::Object(displaced).to_string() }));
+    }
+    attributes.retain(|name, value| {
+        let is_valid = !name.is_empty() && validation::check_value(value, 1).is_ok();
+        if !is_valid {
+            texts.push(json!({ "S": json!({ name.as_str(): value.take() }).to_string() }));
+        }
+        is_valid
+    });
+    if !texts.is_empty() {
+        attributes.insert(SET_ASIDE.to_owned(), json!({ "L": texts }));
+    }
 }
 
 /// Checks a request for the released code. The request may have been decided just before the upgrade ended, and that code wouldn't see

@@ -27,7 +27,7 @@ pub(super) fn check(records: &Records<'_>, given: &mut Members) -> Result<(), Aw
     values.and_then(|()| check_expressions(given)).map_err(|why| records.invalid(why))
 }
 
-fn check_value(value: &Value, depth: usize) -> Result<(), String> {
+pub(super) fn check_value(value: &Value, depth: usize) -> Result<(), String> {
     if depth > DEPTH_MAX {
         return Err("Nesting Levels have exceeded supported limits".to_owned());
     }
