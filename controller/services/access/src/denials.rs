@@ -14,7 +14,7 @@ const DENIALS_MAX: usize = 2_000;
 /// secrets, logs and images of all tasks. Rules deliver within their entry unless the action is enforced, so a change for
 /// `events:PutEvents`, `lambda:InvokeFunction`, `sns:Publish` or `sqs:SendMessage` needs a schema.
 const TOLERATED: &str = "cloudwatch:Get* cloudwatch:ListMetrics cloudwatch:PutMetricData dynamodb:DeleteItem dynamodb:GetItem \
-    dynamodb:BatchGetItem dynamodb:BatchWriteItem dynamodb:ConditionCheckItem dynamodb:PartiQL* dynamodb:Query dynamodb:Scan dynamodb:UpdateItem \
+    dynamodb:BatchGetItem dynamodb:BatchWriteItem dynamodb:ConditionCheckItem dynamodb:UpdateItem \
     dynamodb:PutItem events:PutEvents servicediscovery:Discover* sns:Publish sqs:ChangeMessageVisibility sqs:DeleteMessage sqs:GetQueue* \
     sqs:ReceiveMessage sqs:SendMessage xray:GetSampling* xray:PutTelemetryRecords xray:PutTraceSegments";
 

@@ -64,10 +64,11 @@ const WITHOUT_CLUSTER: [&str; 9] = [
 const HTTP_METHODS: [(&str, &str); 5] =
     [("Get", "GET"), ("Put", "PUT"), ("Update", "PATCH"), ("Delete", "DELETE"), ("Untag", "DELETE")];
 
-/// S3 has separate actions for requests that name a version. The version `null` needs none, because releases didn't ask for it.
-fn for_versions<'a>(operation: &'a str, request: &Value) -> &'a str {
+/// S3 has separate actions for requests that name a version. Releases didn't ask for these with the version `null`, so only
+/// `like_aws` does.
+fn for_versions<'a>(operation: &'a str, request: &Value, like_aws: bool) -> &'a str {
     let objects = items(if operation == "DeleteObjects" { &request["Delete"]["Objects"] } else { request });
-    if objects.iter().all(|object| object["VersionId"].as_str().is_none_or(|id| id == "null")) {
+    if objects.iter().all(|object| object["VersionId"].as_str().is_none_or(|id| id == "null" && !like_aws)) {
         return operation;
     }
     match operation {
@@ -175,7 +176,8 @@ impl Permission {
             resources.push("*".to_owned());
         }
         let is_in_cluster = signing == "ecs" && !WITHOUT_CLUSTER.iter().any(|noun| operation.ends_with(noun));
-        let operation = if signing == "s3" { for_versions(operation, request) } else { operation };
+        let operation =
+            if signing == "s3" { for_versions(operation, request, state.settings().like_aws) } else { operation };
         Self {
             action: action(signing, operation),
             resources,

@@ -6,6 +6,8 @@ use drydock_access::{Change, Denial, agents, denials, masks, members, users};
 use drydock_model::resources::Available;
 use drydock_proto::control::User;
 use drydock_proto::ecs::RunTaskRequest;
+use drydock_state::Command;
+use drydock_state::row::Settings;
 use drydock_world::{World, done, scope};
 use serde_json::json;
 
@@ -128,10 +130,24 @@ fn credentials_are_hidden_from_users_below_operators() {
 
 #[test]
 fn a_closed_cluster_enforces_only_the_actions_that_reveal_other_tasks_data() {
-    let enforced =
-        |world: World| ["sqs:SendMessage", "s3:GetObject"].map(|action| denials::is_enforced(&world.state, action));
-    assert_eq!(enforced(with_task()), [false, false]);
-    assert_eq!(enforced(crate::closed("edge", 1, "")), [false, true]);
+    let enforced = |world: World| {
+        ["sqs:SendMessage", "s3:GetObject", "dynamodb:Scan"].map(|action| denials::is_enforced(&world.state, action))
+    };
+    assert_eq!(enforced(with_task()), [false, false, false]);
+    assert_eq!(enforced(crate::closed("edge", 1, "")), [false, true, true]);
+}
+
+#[test]
+fn the_version_null_needs_the_action_for_versions_only_like_aws() {
+    let mut world = with_task();
+    let action = |world: &World, version: &str| {
+        let request = json!({ "Bucket": "files", "Key": "a", "VersionId": version });
+        Permission::of(&world.state, &scope(), "s3", "DeleteObject", &request).action
+    };
+    assert_eq!(action(&world, "null"), "s3:DeleteObject");
+    assert_eq!(action(&world, "abc"), "s3:DeleteObjectVersion");
+    world.apply(Command::PutSettings(Settings { like_aws: true, ..*world.state.settings() }));
+    assert_eq!(action(&world, "null"), "s3:DeleteObjectVersion");
 }
 
 #[test]
