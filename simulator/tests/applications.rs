@@ -6,9 +6,17 @@ use drydock_services::ALL;
 use drydock_simulator::{Fault, Figures, FiredTimers, Plan, Random, campaign, night};
 
 /// The timers that no night reaches, in the order of the registry.
-const UNREACHED: [&str; 1] = [
+const UNREACHED: [&str; 5] = [
+    // It forgets a closed stream after a day.
+    "dynamodbstreams:stream",
+    // It adopts the tables of earlier releases, and applications begin after the upgrade.
+    "dynamodb/table/",
+    // It writes to the log files of agents, which nights don't have.
+    "states:log",
     // It removes a request after three hours, and setting the clock doesn't shorten that wait.
     "cloudformation:custom-request",
+    // It discards records after a day or more.
+    "shards:shard",
 ];
 /// Any change to the product can lead a seed into one long outage, so the tests continue with further seeds, up to this many.
 const NIGHTS_MAX: u64 = 16;
@@ -27,8 +35,10 @@ fn every_service_fires_a_timer_while_controllers_fail() {
     let mut fired = FiredTimers::default();
     let is_covered = (1..=NIGHTS_MAX).any(|seed| {
         fired.merge(play(seed, plan, 90_000).timers);
-        ALL.services()
-            .all(|service| service.timers.is_empty() || service.timers.iter().any(|timer| fired.contains(timer)))
+        ALL.services().all(|service| {
+            service.timers.iter().all(|timer| UNREACHED.contains(&timer.kind))
+                || service.timers.iter().any(|timer| fired.contains(timer))
+        })
     });
     assert!(is_covered, "no script in src/applications reaches a service with some of {:?}", fired.missing());
 }

@@ -9,6 +9,7 @@ mod ingress;
 mod pipelines;
 mod script;
 mod stacks;
+mod tables;
 mod upkeep;
 mod volumes;
 mod workflows;
@@ -49,12 +50,13 @@ const SCRIPTS: [(&str, Script); 12] = [
 ];
 
 /// The scripts that the twelfth edition adds.
-const LATER_SCRIPTS: [(&str, Script); 5] = [
+const LATER_SCRIPTS: [(&str, Script); 6] = [
     ("fleet", fleet::fleet),
     ("volumes", volumes::volumes),
     ("ingress", ingress::ingress),
     ("pipeline", pipelines::pipeline),
     ("key", pipelines::key),
+    ("table", tables::table),
 ];
 
 const ROLE: &str = "arn:aws:iam::000000000000:role/application";

@@ -2,25 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use drydock_kit::Call;
 use drydock_kit::resources::{items, text};
-use drydock_requests::Request;
-use drydock_services::ALL;
 use serde_json::{Value, json};
 
 use super::ROLE;
-use super::script::{Round, Verdict, View, Write};
+use super::script::{Round, Verdict, View, Write, completed};
 
 const BUCKET: &str = "releases";
 /// In base64, the id of the key that most controllers have, with which every simulated sealed value starts.
 const SEALED: &str = "AQ==";
 const KEY_ALIAS: &str = "alias/imported";
-
-/// A write with the fields that a controller adds to a client's request.
-fn completed(package: &str, operation: &str, fields: &Value) -> Result<Call, String> {
-    let request = Request::by_name(&ALL, package, operation, fields).map_err(|error| error.to_string())?;
-    Ok(Call { operation: request.method().to_owned(), request: request.encode() })
-}
 
 fn declaration(name: &str) -> Value {
     let kind = |category: &str, provider: &str| json!({ "category": category, "owner": "AWS", "provider": provider, "version": "1" });

@@ -48,6 +48,12 @@ fn request(operation: &str, fields: &Value) -> Result<Request, String> {
     request.map_err(|rejection| format!("the entrance refuses {operation}: {}", AwsError::from(rejection)))
 }
 
+/// A write with the fields that a controller adds to a client's request.
+pub(super) fn completed(package: &str, operation: &str, fields: &Value) -> Result<Call, String> {
+    let request = Request::by_name(&ALL, package, operation, fields).map_err(|error| error.to_string())?;
+    Ok(Call { operation: request.method().to_owned(), request: request.encode() })
+}
+
 pub(super) enum Verdict {
     Done,
     /// The step is repeated later, for this reason.

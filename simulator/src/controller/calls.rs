@@ -12,12 +12,13 @@ use crate::shell::{self, Failure};
 
 /// A role configures the notifications of buckets, because they then wait for the leader's timer.
 fn caller_of(command: &Command) -> &'static str {
-    match command {
-        Command::Call(call) if call.operation.ends_with("PutBucketNotificationConfiguration") => {
-            "arn:aws:sts::000000000000:assumed-role/application/client"
-        }
-        _ => "client",
+    if let Command::Call(call) = command
+        && let Some(Ok(request)) = Request::decode(&ALL, &call.operation, &call.request)
+        && request.name() == ("s3", "PutBucketNotificationConfiguration")
+    {
+        return "arn:aws:sts::000000000000:assumed-role/application/client";
     }
+    "client"
 }
 
 impl Controller {
@@ -72,8 +73,11 @@ impl Controller {
         {
             let request = request.map_err(|error| refused("SerializationException", error.to_string()))?;
             let query = Query::at(&self.state, &self.scope, now_ms);
-            // Scripts send these two with the blobs and the sealed bytes that a real controller adds after the entrance.
-            let is_completed = matches!(request.name(), ("s3", "PutObject") | ("kms", "ImportKeyMaterial"));
+            // Scripts send these with the blobs, sealed bytes and effects that a real controller adds after the entrance.
+            let is_completed = matches!(
+                request.name(),
+                ("s3", "PutObject") | ("kms", "ImportKeyMaterial") | ("dynamodb", "CommitItems")
+            );
             let request = if is_completed { request } else { entrance::admit(&ALL, &request)?.unwrap_or(request) };
             let prepared = shell::command(query, request, self.sealing_key(), seed)?;
             self.out.push(Out::Prepared(call, Box::new(prepared.clone())));
