@@ -67,7 +67,7 @@ async fn aws_s_clients_are_let_in_with_a_key_of_the_file_alone() -> Result<()> {
             let who = run(profile, &["sts", "get-caller-identity", "--query", "Arn", "--output", "text"])?;
             assert_eq!(who.stdout.trim(), format!("arn:aws:iam::000000000000:user/{profile}"), "{}", who.stderr);
         }
-        let other = run("ann", &["sts", "get-session-token"])?;
+        let other = run("ann", &["sts", "decode-authorization-message", "--encoded-message", "x"])?;
         assert!(other.code != 0 && other.stderr.contains("(InvalidAction)"), "{}{}", other.stdout, other.stderr);
         let mut wrong = client("aws", cluster.folder());
         let ran = Run::of(wrong.args(["--endpoint-url", &endpoint, "ecs", "create-cluster", "--cluster-name", "no"]))?;
