@@ -68,7 +68,8 @@ struct Times {
 async fn deploy(cluster: &Cluster, settings: &str) -> Result<Times> {
     let start = Instant::now();
     let output: Value = serde_json::from_str(&cluster.run("service deploy web --probe / -o json")?)?;
-    let completed = start.elapsed();
+    // The probe continues for two seconds after the deployment.
+    let completed = start.elapsed().saturating_sub(Duration::from_secs(2));
     old_tasks_stop(cluster).await?;
     let stopped = start.elapsed();
     let probe = &output["probe"];

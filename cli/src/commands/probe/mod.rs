@@ -21,6 +21,8 @@ use target::Target;
 
 /// Requests a second. Each has its own connection, so a higher rate would use up the machine's ports.
 const RATE_MAX: i64 = 200;
+/// How long requests continue after a deployment. It can complete right after its last task got traffic, before any request reached that task.
+const AFTER_COMPLETION: Duration = Duration::from_secs(2);
 
 /// The requests to send during a deployment.
 #[derive(Debug, Clone, Args)]
@@ -85,6 +87,9 @@ impl Probe {
         let mut outcome = waited(context, &service, wait).await;
 
         let reminder = Reminder::start("the probe's last responses");
+        if outcome.is_ok() && tokio::time::timeout(AFTER_COMPLETION, interrupt::pressed()).await.is_ok() {
+            outcome = Err(Failure::Ended(EXIT_INTERRUPTED));
+        }
         let interruption = async {
             if !matches!(outcome, Err(Failure::Ended(_))) {
                 interrupt::pressed().await;
