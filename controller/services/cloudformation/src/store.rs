@@ -206,7 +206,8 @@ impl Stack {
             // Clients tell events apart by their ids, which contain the time.
             self.last_event_at = apply.now.max(self.last_event_at + 1);
             let (token, operation_id) = (text(&options["ClientRequestToken"]), self.operation_id.clone());
-            let event = StackEvent { at: self.last_event_at, token, operation_id, ..event.clone() };
+            let has_aws_id = apply.schema >= SCHEMA_KEPT_DATA;
+            let event = StackEvent { at: self.last_event_at, token, operation_id, has_aws_id, ..event.clone() };
             apply.put_document(apply.scope, &self.path(format_args!("{:012}", self.events)), &event);
             if let Some(oldest) = self.events.checked_sub(EVENTS_MAX) {
                 apply.remove_document::<StackEvent>(apply.scope, &self.path(format_args!("{oldest:012}")));

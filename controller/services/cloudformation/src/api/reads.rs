@@ -91,6 +91,9 @@ fn events_of(records: &Records<'_>, stack: &Stack) -> impl Iterator<Item = (Stri
 
 /// No two events of a stack have the same time.
 fn event_id(stack: &Stack, number: u64, event: &StackEvent) -> String {
+    if !event.has_aws_id {
+        return format!("{}-{}-{number}", event.logical_id, event.status);
+    }
     if event.physical_id != stack.id {
         return format!("{}-{}-{}", event.logical_id, event.status, time_text(event.at, "Z"));
     }
