@@ -28,7 +28,15 @@ pub(crate) struct Identity {
 #[derive(Debug)]
 pub(crate) struct DataDir {
     pub(crate) path: PathBuf,
-    _lock: File,
+    lock: File,
+}
+
+impl Drop for DataDir {
+    /// Closing the file isn't enough: a child process that another thread is starting shares the lock until it runs its program.
+    fn drop(&mut self) {
+        // If this fails, the lock ends with the last copy of the file.
+        let _ = self.lock.unlock();
+    }
 }
 
 impl DataDir {
@@ -37,7 +45,7 @@ impl DataDir {
         let lock_path = path.join("lock");
         let lock = File::create(&lock_path).map_err(AgentError::disk(&lock_path))?;
         match lock.try_lock() {
-            Ok(()) => Ok(Self { path: path.to_owned(), _lock: lock }),
+            Ok(()) => Ok(Self { path: path.to_owned(), lock }),
             Err(fs::TryLockError::WouldBlock) => Err(AgentError::InUse(path.to_owned())),
             Err(fs::TryLockError::Error(error)) => Err(AgentError::disk(lock_path)(error)),
         }
@@ -104,5 +112,14 @@ mod tests {
         assert!(matches!(DataDir::open(temp.path()), Err(AgentError::InUse(_))));
         drop(data);
         assert_eq!(DataDir::open(temp.path()).unwrap().identity().unwrap(), identity);
+    }
+
+    #[test]
+    fn a_child_that_inherited_the_lock_does_not_keep_the_folder() {
+        let temp = tempfile::tempdir().unwrap();
+        let data = DataDir::open(temp.path()).unwrap();
+        let _inherited = data.lock.try_clone().unwrap();
+        drop(data);
+        assert!(DataDir::open(temp.path()).is_ok());
     }
 }

@@ -200,6 +200,14 @@ pub struct DataDir {
     lock: File,
 }
 
+impl Drop for DataDir {
+    /// Closing the file isn't enough: a child process that another thread is starting shares the lock until it runs its program.
+    fn drop(&mut self) {
+        // If this fails, the lock ends with the last copy of the file.
+        let _ = self.lock.unlock();
+    }
+}
+
 /// `$XDG_DATA_HOME/drydock/up`, else `~/.local/share/drydock/up`.
 ///
 /// # Errors
@@ -566,6 +574,7 @@ mod tests {
         let refused = DataDir::open(folder.path()).unwrap_err().to_string();
         assert!(refused.contains(&format!("process {}", std::process::id())), "{refused}");
         assert!(refused.contains("127.0.0.1:7700"), "{refused}");
+        let _inherited_by_a_child = data.lock.try_clone().unwrap();
         drop(data);
         DataDir::open(folder.path()).unwrap();
     }
