@@ -64,12 +64,18 @@ struct Times {
     stopped: Duration,
 }
 
+/// The latest update of a deployment that has just completed is its completion. The command takes longer, because its probe continues.
+fn duration_of(deployment: &Value) -> Result<Duration> {
+    let seconds = |field: &str| deployment[field].as_f64().with_context(|| format!("the deployment has no {field}"));
+    Ok(Duration::try_from_secs_f64(seconds("updatedAt")? - seconds("createdAt")?)?)
+}
+
 /// The command fails if a request does.
 async fn deploy(cluster: &Cluster, settings: &str) -> Result<Times> {
     let start = Instant::now();
     let output: Value = serde_json::from_str(&cluster.run("service deploy web --probe / -o json")?)?;
-    // The probe continues for two seconds after the deployment.
-    let completed = start.elapsed().saturating_sub(Duration::from_secs(2));
+    let response = done(&cluster.controllers[0].aws_address, "DescribeServices", &json!({ "services": ["web"] }))?;
+    let completed = duration_of(&response["services"][0]["deployments"][0])?;
     old_tasks_stop(cluster).await?;
     let stopped = start.elapsed();
     let probe = &output["probe"];
