@@ -202,6 +202,30 @@ fn lifecycle_rules_expire_only_the_noncurrent_versions_that_they_select() {
 }
 
 #[test]
+fn expiry_continues_after_a_full_batch_and_returns_to_the_earlier_keys() {
+    let world = &mut versioned_bucket(SCHEMA_KEPT_DATA);
+    // A batch has room for 32 keys of this length.
+    for number in 0..70 {
+        let key = format!("{number:01024}");
+        put(world, &key, &number.to_string());
+        s3(world, "DeleteObject", json!({ "Key": key })).unwrap();
+    }
+    let rule = json!({
+        "Status": "Enabled", "Filter": {}, "Expiration": { "ExpiredObjectDeleteMarker": true },
+        "NoncurrentVersionExpiration": { "NoncurrentDays": 1 },
+    });
+    s3(world, "PutBucketLifecycleConfiguration", json!({ "LifecycleConfiguration": { "Rules": [rule] } })).unwrap();
+    world.now += 3 * DAY_MS;
+    // A search from the first key would fill the second batch with the markers that the first has left.
+    for remainder in [38, 6, 0, 0, 0] {
+        assert_eq!(world.run_timers(), 1);
+        assert_eq!(stored_contents(world).len(), remainder);
+    }
+    assert!(listed(world).is_empty());
+    assert_eq!(world.run_timers(), 0);
+}
+
+#[test]
 fn writes_that_only_aws_refuses_succeed_and_are_recorded() {
     for (operation, mut request, expected) in [
         ("PutObject", json!({ "IfMatch": "*" }), "NotImplemented"),

@@ -37,6 +37,9 @@ pub(super) struct Bucket {
     created: Millis,
     /// How many it has.
     pub(super) objects: u64,
+    /// The key at which the search for expired versions continues after a full batch.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub(super) expiry_cursor: String,
 }
 
 impl Row for Bucket {
@@ -192,7 +195,13 @@ pub(super) fn create(records: &Records<'_>, given: &Members) -> Result<Decided, 
         }
         None => {}
     }
-    let bucket = Bucket { name: name.to_owned(), region: region.to_owned(), created: records.now, objects: 0 };
+    let bucket = Bucket {
+        name: name.to_owned(),
+        region: region.to_owned(),
+        created: records.now,
+        objects: 0,
+        expiry_cursor: String::new(),
+    };
     let mut changes = settings::of_new(records, &bucket, given)?;
     changes.push(bucket.put(name));
     Ok((changes, answer))

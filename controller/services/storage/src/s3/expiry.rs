@@ -1,7 +1,7 @@
 //! What lifecycle rules mean for objects. Noncurrent versions and lone delete markers expire. A current object only learns when it would
 //! expire on AWS: releases stored rules without obeying them, and an upgrade must not delete their users' objects.
 
-use drydock_kit::table::rows::{items, typed};
+use drydock_kit::table::rows::{items, text, typed};
 use drydock_kit::table::{self, Decided, Members, Records, Row};
 use drydock_kit::{AwsError, Millis, Next, Timer};
 use serde::{Deserialize, Serialize};
@@ -16,7 +16,7 @@ use super::versions::{History, Version};
 pub(super) const DAY_MS: Millis = 24 * 3_600_000;
 /// The last day that HTTP's dates can name. Later times count as this one.
 pub(super) const TIME_MAX: Millis = 253_402_214_400_000;
-/// The write that removes expired versions: `Bucket`, `Keys`.
+/// The write that removes expired versions: `Bucket`, `Keys`, `Cursor`.
 pub(super) const EXPIRE: &str = "ExpireVersions";
 /// Bytes of the keys in one such write. Further keys get the next write.
 const BATCH_BYTES_MAX: usize = 32 * 1_024;
@@ -103,6 +103,16 @@ fn due_sequences(history: &History<'_>, key: &str, rules: &[&Value], now: Millis
     sequences
 }
 
+/// The keys with versions, from the bucket's cursor on. The earlier keys follow, because they may have become due meanwhile.
+fn keys_from_cursor(records: &Records<'_>, bucket: &Bucket) -> impl Iterator<Item = String> {
+    let keys_from = move |first: &str| {
+        let first_key = Version::next_key(records, bucket, first);
+        std::iter::successors(first_key, move |key| Version::next_key(records, bucket, &format!("{key}\0")))
+    };
+    let cursor = bucket.expiry_cursor.as_str();
+    keys_from(cursor).chain(keys_from("").take_while(move |key| key.as_str() < cursor))
+}
+
 /// `None` if the setting with this name in the state lets no version expire.
 fn next_step(records: &Records<'_>, setting_name: &str) -> Option<Next> {
     let name = setting_name.strip_prefix(Configuration::PREFIX)?.strip_suffix("/LifecycleConfiguration/")?;
@@ -116,10 +126,12 @@ fn next_step(records: &Records<'_>, setting_name: &str) -> Option<Next> {
     let mut batch = Vec::new();
     let mut version_count = 0;
     let mut key_bytes = 0;
-    let mut first = String::new();
-    while version_count < BATCH_MAX && key_bytes < BATCH_BYTES_MAX {
-        let Some(key) = Version::next_key(records, &bucket, &first) else { break };
-        first = format!("{key}\0");
+    let mut cursor = String::new();
+    for key in keys_from_cursor(records, &bucket) {
+        if version_count >= BATCH_MAX || key_bytes >= BATCH_BYTES_MAX {
+            cursor = key;
+            break;
+        }
         let sequences = due_sequences(&History::of(records, &bucket, &key), &key, &rules, records.now);
         if !sequences.is_empty() {
             version_count += sequences.len();
@@ -130,7 +142,7 @@ fn next_step(records: &Records<'_>, setting_name: &str) -> Option<Next> {
     if batch.is_empty() {
         return Some(Next::At(midnight_after(records.now, 0)));
     }
-    Some(Next::call("s3", EXPIRE, json!({ "Bucket": name, "Keys": batch })))
+    Some(Next::call("s3", EXPIRE, json!({ "Bucket": name, "Keys": batch, "Cursor": cursor })))
 }
 
 /// Looks for expired versions once a day, as S3 does.
@@ -157,6 +169,7 @@ pub(super) fn expire(records: &Records<'_>, request: &Members) -> Result<Decided
         }
         changes.extend(history.changes(&mut bucket)?);
     }
+    text(request, "Cursor").clone_into(&mut bucket.expiry_cursor);
     changes.push(bucket.put(&bucket.name));
     Ok((changes, Members::new()))
 }
