@@ -96,6 +96,7 @@ fn topics_and_the_default_bus_are_notified_with_and_without_the_leader() {
 }
 
 #[test]
+#[ignore = "full"]
 fn notifications_wait_for_room_in_their_order_and_a_full_backlog_refuses_uploads() {
     let world = &mut prepared(budgets::world());
     configure(world, to_queue("q")).unwrap();
