@@ -54,7 +54,8 @@ fn put_pipeline(run: &Run<'_>) -> Step {
     if can_run {
         follow_settings(run)?;
     }
-    let (tag, untag) = (["codepipeline:TagResource", "tags"], ["codepipeline:UntagResource", "tagKeys"]);
+    let tag = ["codepipeline:TagResource", "tags"];
+    let untag = ["codepipeline:UntagResource", "tagKeys"];
     run.retag(&json!({ "resourceArn": run.attribute("Arn") }), tag, untag, Some(["key", "value"]))
 }
 

@@ -172,7 +172,8 @@ fn call(environment: &Environment, name: &str, arguments: &[Value]) -> Option<Va
         ("ArrayLength", [Array(all)]) => all.len().into(),
         ("ArrayPartition", [Array(all), length]) => all.chunks(size(length).filter(|length| *length > 0)?).collect(),
         ("ArrayRange", [first, last, step]) => {
-            let (last, step) = (rounded(last)?, rounded(step).filter(|step| *step != 0)?);
+            let last = rounded(last)?;
+            let step = rounded(step).filter(|step| *step != 0)?;
             let all = std::iter::successors(Some(rounded(first)?), |number| number.checked_add(step));
             let all: Vec<i64> = all
                 .take_while(|number| if step > 0 { *number <= last } else { *number >= last })

@@ -25,7 +25,8 @@ pub(crate) const TYPES: &[ResourceType] = &[
 ];
 
 fn retag(run: &Run<'_>) -> Step {
-    let (tag, untag) = (["stepfunctions:TagResource", "tags"], ["stepfunctions:UntagResource", "tagKeys"]);
+    let tag = ["stepfunctions:TagResource", "tags"];
+    let untag = ["stepfunctions:UntagResource", "tagKeys"];
     run.retag(&json!({ "resourceArn": run.id() }), tag, untag, Some(["key", "value"]))
 }
 
@@ -35,7 +36,8 @@ fn retag(run: &Run<'_>) -> Step {
 /// The result is too large.
 pub fn substitute(mut definition: String, substitutions: &Value) -> Result<String, AwsError> {
     for (name, value) in entries(substitutions) {
-        let (placeholder, value) = (format!("${{{name}}}"), text(value));
+        let placeholder = format!("${{{name}}}");
+        let value = text(value);
         if definition.len() + definition.matches(&placeholder).count() * value.len() > 2 * VALUE_BYTES_MAX {
             return Err(refused("InvalidDefinition", "The definition is too large."));
         }

@@ -237,12 +237,11 @@ pub(super) fn names_by_target(records: &Records<'_>, given: &Members) -> Answere
 }
 
 pub(super) fn test_pattern(records: &Records<'_>, given: &Members) -> Answered {
-    let (pattern, event) = (
-        explained_pattern(given.text("EventPattern"))?,
-        serde_json::from_str::<Value>(given.text("Event")).unwrap_or_default(),
-    );
+    let pattern = explained_pattern(given.text("EventPattern"))?;
+    let invalid_event = || records.invalid("Parameter Event is not valid.");
+    let event: Value = serde_json::from_str(given.text("Event")).map_err(|_| invalid_event())?;
     if !["id", "account", "source", "time", "region", "detail-type"].iter().all(|name| event.has(name)) {
-        return Err(records.invalid("Parameter Event is not valid."));
+        return Err(invalid_event());
     }
     Ok(set(json!({ "Result": pattern.matches(&event) })))
 }

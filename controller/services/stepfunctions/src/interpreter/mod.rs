@@ -195,8 +195,9 @@ impl<'a> Run<'a> {
     }
 
     fn spawn(&mut self, level: &Value, input: String, parent: &Frame, last_event: u64) {
-        let (id, state, variables) =
-            (self.number(), self.definition.position(&level["StartAt"]) as u64, parent.variables.clone());
+        let id = self.number();
+        let state = self.definition.position(&level["StartAt"]) as u64;
+        let variables = parent.variables.clone();
         let frame = Frame {
             id,
             parent: parent.id,
@@ -238,7 +239,8 @@ impl<'a> Run<'a> {
     fn make_move(&mut self, frame: &mut Frame) -> Move {
         let state = self.state(frame);
         if frame.phase() == Phase::Unspecified {
-            let (name, input) = (self.journal.keep(state.name), frame.input.clone());
+            let name = self.journal.keep(state.name);
+            let input = frame.input.clone();
             self.log(frame, &format!("{}StateEntered", state.kind), &[("name", &name), ("input", &input)]);
             (frame.entered_at, frame.entry_event) = (self.journal.now, frame.last_event);
             frame.set_phase(Phase::Ready);
@@ -328,7 +330,8 @@ impl<'a> Run<'a> {
         let Some(next) = exit.get("Next").or_else(|| exit.get("Default")) else { return Ok(Moved::Ended(output)) };
         let variables =
             variables.map_or_else(|| frame.variables.clone(), |assignment| self.journal.keep(&assignment.all));
-        let (Frame { id, parent, index, last_event, .. }, state) = (&*frame, self.definition.position(next) as u64);
+        let Frame { id, parent, index, last_event, .. } = &*frame;
+        let state = self.definition.position(next) as u64;
         *frame = Frame {
             id: *id,
             parent: *parent,
@@ -344,7 +347,8 @@ impl<'a> Run<'a> {
 
     /// Retries a state that has failed, or follows its catcher.
     fn recover(&mut self, frame: &mut Frame, failure: &Failure) -> Move {
-        let (state, environment) = (self.state(frame), self.environment(frame)?);
+        let state = self.state(frame);
+        let environment = self.environment(frame)?;
         if frame.phase() == Phase::Forked {
             self.cancel_children(frame, frame.last_event);
         }
