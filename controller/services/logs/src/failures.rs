@@ -5,6 +5,7 @@ use drydock_kit::proto::state::RecordedResource;
 use drydock_kit::{Apply, AwsError, Call, ClockShift, Document, Keys, Millis, PROBLEM_SHOWN_MS, Query, ServiceProblem};
 use prost::Message as _;
 
+use crate::filters::Reader;
 use crate::proto::state::FlowFailure;
 
 /// The kind of problem for data that hasn't arrived.
@@ -18,6 +19,8 @@ const RENEWAL_MS: Millis = 60_000;
 const MESSAGE_CHARS_MAX: usize = 2_000;
 /// The failures of a region that `status` names.
 const NAMED_MAX: usize = 10;
+/// The words with which released agents refuse a question that they don't know. They give no other sign of it.
+const UNKNOWN_QUESTION: &str = "a newer controller asks what this agent doesn't know";
 
 impl Document for FlowFailure {
     const KIND: &'static str = "logs:failure";
@@ -38,6 +41,20 @@ pub fn report(query: &Query<'_>, resource: &str, kind: &str, message: &str) -> O
     let message = format!("{message:.MESSAGE_CHARS_MAX$}").replace(char::is_control, " ");
     let failure = FlowFailure { resource: resource.to_owned(), kind: kind.to_owned(), message, at: 0 };
     Some(Call { operation: RECORD.to_owned(), request: failure.encode_to_vec() })
+}
+
+/// Like [`report`], for an agent that is too old to feed a reader. `None` also if its error has another cause.
+#[must_use]
+pub fn report_old_agent(query: &Query<'_>, reader: &Reader, instance: &str, error: &str) -> Option<Call> {
+    if !error.contains(UNKNOWN_QUESTION) {
+        return None;
+    }
+    let message = format!(
+        "Log filters, such as those of {}, couldn't read from container instance {instance}, because its agent had an older \
+         release. Its events wait until the agent is upgraded.",
+        reader.group
+    );
+    report(query, &reader.first_filter(query.state)?, DELIVERY, &message)
 }
 
 pub(crate) fn record(apply: &mut Apply<'_>, failure: &FlowFailure) -> Result<(), AwsError> {

@@ -3,6 +3,7 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use drydock_kit::{Query, restrictions};
+use drydock_logs::failures;
 use drydock_logs::filters::{MetricFilters, Reader, Subscription};
 use drydock_model::ids;
 use drydock_proto::agent::{LogAnswer, LogEvent};
@@ -100,4 +101,21 @@ fn a_payload_has_one_log_stream_and_fits_an_asynchronous_event() {
         "logEvents": [{ "id": "1", "timestamp": world.now, "message": "say \"hello\"" }],
     });
     assert_eq!(data.parse::<Value>().unwrap(), expected);
+}
+
+#[test]
+fn status_names_an_agent_that_is_too_old_but_not_one_that_is_away() {
+    let world = &mut with_group();
+    put_metric_filter(world, "ERROR", json!({ "metricValue": "1" }));
+    let reader = Reader::all(&world.state).remove(0);
+    let query = Query::at(&world.state, &reader.scope, world.now);
+    assert!(failures::report_old_agent(&query, &reader, "abc", "isn't connected at present; retry").is_none());
+
+    let refusal = "can't answer: a newer controller asks what this agent doesn't know; retry";
+    let call = failures::report_old_agent(&query, &reader, "abc", refusal).unwrap();
+    world.apply(Command::Call(call));
+    let query = Query::at(&world.state, &reader.scope, world.now);
+    let problems = drydock_logs::SERVICE.integration.unwrap().problems(&query);
+    assert_eq!(problems.len(), 1);
+    assert!(problems[0].message.contains("container instance abc"));
 }

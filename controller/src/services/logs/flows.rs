@@ -10,7 +10,7 @@ use drydock_logs::failures;
 use drydock_logs::filters::{MetricFilters, Reader, Subscription};
 use drydock_proto::agent::log_query::Query;
 use drydock_proto::agent::{AcknowledgeLogs, FindUnreadLogs, LogAnswer, LogReader, ReadUnreadLogs};
-use drydock_state::InstanceKey;
+use drydock_state::{Command, InstanceKey};
 use tokio::sync::{Semaphore, mpsc, oneshot};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
@@ -150,6 +150,7 @@ impl Work {
                     // The agent is away, or is of an earlier release. Either way, its events wait on its disk.
                     Err(error) => {
                         tracing::debug!(%error, "log filters wait for an agent");
+                        feeder.report_old_agent(instance, &readers, &error).await;
                         sleep(RETRY_PAUSE).await;
                         (instance, Vec::new())
                     }
@@ -205,6 +206,21 @@ impl Feeder {
             unread.extend(answer.unread.iter().filter_map(|index| part.get(*index as usize)).cloned());
         }
         Ok(unread)
+    }
+
+    /// Says in `status` if the agent is too old. One reader stands for all, so that many filters cause only one notice.
+    async fn report_old_agent(&self, instance: InstanceKey, readers: &[Reader], error: &ApiError) {
+        let Some(reader) = readers.first() else { return };
+        let call = failures::report_old_agent(
+            &drydock_kit::Query::at(&self.host.view().now().state, &reader.scope, self.host.clock().now_ms()),
+            reader,
+            &instance.to_string(),
+            &error.to_string(),
+        );
+        if let Some(call) = call {
+            // If the entry is lost, the next question leads here again.
+            drop(self.host.propose(Caller::root(reader.scope.clone()), Command::Call(call)).await);
+        }
     }
 
     /// Handles a reader's pages on one agent until there are no more.

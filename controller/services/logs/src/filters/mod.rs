@@ -69,6 +69,16 @@ impl Reader {
         readers.collect()
     }
 
+    /// The name in the state of the subscription filter, or of the first active metric filter.
+    pub(crate) fn first_filter(&self, state: &State) -> Option<String> {
+        if let Some(name) = &self.subscription {
+            return Some(format!("{SUBSCRIPTIONS}{}\0{name}", self.group));
+        }
+        let prefix = format!("{METRICS}{}\0", self.group);
+        let mut filters = state.documents_from::<ActiveLogFilter>(&self.scope, &prefix, "");
+        filters.next().map(|(key, _)| key.to_owned())
+    }
+
     /// The group's ARN.
     #[must_use]
     pub fn group_arn(&self) -> String {
