@@ -99,10 +99,8 @@ fn check_batches(own: &Configuration) -> Result<(), AwsError> {
     check_range("maximumBatchingWindowInSeconds", window, &(0..=300))?;
     let concurrency = own.scaling_config.and_then(|scaling| scaling.maximum_concurrency);
     check_range("scalingConfig.maximumConcurrency", concurrency.unwrap_or(2), &(2..=1_000))?;
-    let (is_fifo, filters) = (
-        !own.reads_stream() && own.event_source_arn().ends_with(".fifo"),
-        own.filter_criteria.clone().unwrap_or_default(),
-    );
+    let is_fifo = !own.reads_stream() && own.event_source_arn().ends_with(".fifo");
+    let filters = own.filter_criteria.clone().unwrap_or_default();
     refuse_unsupported(&[
         (is_fifo && window > 0, "Batching window is not supported for FIFO queues"),
         (is_fifo && size > 10, "Maximum batch size for FIFO queues is 10"),

@@ -301,7 +301,8 @@ impl Asking<'_> {
             match self.host.ask_about_logs(instance, &arn, take, events.clone()).await {
                 Ok(_) => {
                     if stream.instance != Some(instance) {
-                        let (group, stream) = (group.key.name.to_string(), name.to_owned());
+                        let group = group.key.name.to_string();
+                        let stream = name.to_owned();
                         let place = Command::Logs(LogChange::Place { group, stream, instance });
                         self.host.propose(caller.clone(), place).await?;
                     }
