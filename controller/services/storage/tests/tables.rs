@@ -129,6 +129,24 @@ fn an_upgrade_keeps_invalid_values_and_items_with_equal_keys_as_text() {
 }
 
 #[test]
+fn an_upgrade_gives_each_item_with_an_invalid_numeric_key_a_valid_key() {
+    let mut world = crate::world().at_schema(SCHEMA_CALLS);
+    let table = create(&mut world);
+    for id in ["one", "two"] {
+        done(&mut world, "dynamodb:PutItem", json!({ "TableName": "jobs", "Item": { "id": { "N": id } } }));
+    }
+    let world = &mut world.at_schema(SCHEMA_KEPT_DATA);
+    ask_as_controller(world, "dynamodb:AdoptTable", &json!({ "TableName": "jobs" })).unwrap();
+    for (id, substitute) in [("one", "-9000000000000000"), ("two", "-9000000000000001")] {
+        let original = json!({ "id": { "N": id } }).to_string();
+        let expected = json!({ "id": { "N": substitute }, "drydock:set-aside": { "L": [{ "S": original }] } });
+        let key = table.layout.key_of(&expected).unwrap();
+        let item = store::item(&world.state, &world.scope, &table.table_id, &key).unwrap();
+        assert_eq!(item.json.parse::<Value>().unwrap(), expected);
+    }
+}
+
+#[test]
 fn each_part_of_a_request_needs_its_own_permission() {
     let statement = |text: &str| ("ExecuteStatement", json!({ "Statement": text }));
     let parts = json!([{ "ConditionCheck": { "TableName": "a" } }, { "Update": { "TableName": "arn:table/b" } }]);

@@ -6,7 +6,7 @@ use drydock_kit::table::{self, Answered, Members, Records};
 use drydock_kit::{Apply, AwsError, Millis, Next, SCHEMA_KEPT_DATA, Scope, State, Timer, refused};
 use serde_json::{Value, json};
 
-use super::definition::{Definition, TABLES};
+use super::definition::{Definition, Layout, TABLES};
 use super::{store, validation};
 use crate::dynamodb_streams;
 
@@ -49,14 +49,16 @@ pub(super) fn adopt_table(apply: &mut Apply<'_>, request: &Members) -> Answered 
 
 /// The items get no time of expiry, because TTL had no effect when they were written, and an upgrade must delete nothing.
 pub(super) fn adopt(apply: &mut Apply<'_>, table: &Definition) {
-    for name in apply.state.names_of::<RecordedResource>(apply.scope, &prefix(table), |_| true) {
+    let names = apply.state.names_of::<RecordedResource>(apply.scope, &prefix(table), |_| true);
+    for (position, name) in names.into_iter().enumerate() {
         let row = apply.state.document::<RecordedResource>(apply.scope, &name);
         if let Some(mut fields) = row.and_then(|row| serde_json::from_str::<Members>(&row.json).ok()) {
             let mut attributes = fields.remove("Item").unwrap_or(Value::Null);
+            let invalid_keys = replace_invalid_keys(&table.layout, &mut attributes, position);
             let key = table.layout.key_of(&attributes).unwrap_or_else(|| text(&fields, "Key").to_owned());
             let displaced = store::item(apply.state, apply.scope, &table.table_id, &key);
             if let Some(attributes) = attributes.as_object_mut() {
-                set_aside(attributes, displaced.and_then(|item| serde_json::from_str(&item.json).ok()));
+                set_aside(attributes, invalid_keys, displaced.and_then(|item| serde_json::from_str(&item.json).ok()));
             }
             store::replace(apply, &table.table_id, &key, Some(&mut store::Encoded::new(attributes).into_document()));
         }
@@ -65,13 +67,32 @@ pub(super) fn adopt(apply: &mut Apply<'_>, table: &Definition) {
     dynamodb_streams::open(apply, table);
 }
 
-/// Releases accepted invalid values, and told the keys `1` and `1.0` apart. Such values, and the item that has lost its key to this item,
-/// stay readable as text.
-fn set_aside(attributes: &mut Members, displaced: Option<Members>) {
+fn attribute_as_text(name: &str, value: &Value) -> Value {
+    json!({ "S": json!({ name: value }).to_string() })
+}
+
+/// Releases accepted any text as a numeric key, but no request can reach an item without a valid key. The substitute is far from the usual
+/// keys, and is still exact in clients that read numbers as doubles. Returns the replaced attributes as texts.
+fn replace_invalid_keys(layout: &Layout, item: &mut Value, position: usize) -> Vec<Value> {
     let mut texts = Vec::new();
+    for element in &layout.key_schema {
+        if let Some(value) = item.get_mut(&element.attribute_name)
+            && layout.type_of(&element.attribute_name) == Some("N")
+            && validation::check_value(value, 1).is_err()
+        {
+            texts.push(attribute_as_text(&element.attribute_name, value));
+            *value = json!({ "N": format!("-9{position:015}") });
+        }
+    }
+    texts
+}
+
+/// Releases accepted invalid values, and told the keys `1` and `1.0` apart. Such values, and the item that has lost its key to this item,
+/// stay readable as text. They follow the `texts` that are already set aside.
+fn set_aside(attributes: &mut Members, mut texts: Vec<Value>, displaced: Option<Members>) {
     if let Some(mut displaced) = displaced {
         if let Some(earlier) = displaced.get(SET_ASIDE).and_then(|list| list["L"].as_array()) {
-            texts.clone_from(earlier);
+            texts.extend_from_slice(earlier);
             displaced.remove(SET_ASIDE);
         }
         texts.push(json!({ "S": Value::Object(displaced).to_string() }));
@@ -79,7 +100,7 @@ fn set_aside(attributes: &mut Members, displaced: Option<Members>) {
     attributes.retain(|name, value| {
         let is_valid = !name.is_empty() && validation::check_value(value, 1).is_ok();
         if !is_valid {
-            texts.push(json!({ "S": json!({ name.as_str(): value.take() }).to_string() }));
+            texts.push(attribute_as_text(name, value));
         }
         is_valid
     });
