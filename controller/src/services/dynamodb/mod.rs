@@ -1,6 +1,7 @@
 //! DynamoDB's items. The state stores them, and the library dynoxide evaluates the requests: reads on any controller, and writes on the
 //! leader. `controller/services/README.md` gives the reasons.
 
+mod checks;
 mod database;
 mod engine;
 mod locks;

@@ -11,6 +11,7 @@ use drydock_storage::dynamodb::{access, store};
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
+use super::checks;
 use super::locks::Mode;
 
 /// The keys and tables that are looked up for a request. AWS allows 100, and the engine refuses more in AWS's words.
@@ -71,6 +72,7 @@ impl Plan {
         };
         for access in accesses {
             if let Some(target) = plan.look_up(state, access.table) {
+                checks::projection(&target.definition.layout, &request)?;
                 let keys = access.keys.into_iter().flatten();
                 target.keys.extend(keys.filter_map(|key| target.definition.layout.key_of(key)));
             }

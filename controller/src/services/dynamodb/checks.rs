@@ -1,0 +1,69 @@
+//! What AWS refuses in a request about items, and the engine would accept. Pure.
+
+use std::collections::BTreeSet;
+
+use drydock_kit::resources::items;
+use drydock_kit::{AwsError, refused};
+use drydock_storage::dynamodb::definition::Layout;
+use serde_json::Value;
+
+/// The attribute at the start of a path. `None` if its name is malformed or undefined, which the engine refuses in AWS's words.
+fn attribute_of<'a>(path: &'a str, request: &'a Value) -> Option<&'a str> {
+    let name = path.split(['.', '[']).next()?.trim();
+    if name.starts_with('#') {
+        return request["ExpressionAttributeNames"][name].as_str();
+    }
+    let is_plain = !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
+    is_plain.then_some(name)
+}
+
+/// Unlike a local index, a global index can't fetch attributes from its table.
+pub(super) fn projection(layout: &Layout, request: &Value) -> Result<(), AwsError> {
+    let index = layout.global_secondary_indexes.iter().find(|index| request["IndexName"] == index.index_name);
+    let Some(index) = index else { return Ok(()) };
+    if !matches!(index.projection.get("ProjectionType").and_then(Value::as_str), Some("KEYS_ONLY" | "INCLUDE")) {
+        return Ok(());
+    }
+    let keys = layout.key_schema.iter().chain(&index.key_schema).map(|element| element.attribute_name.as_str());
+    let others = index.projection.get("NonKeyAttributes").into_iter().flat_map(items).filter_map(Value::as_str);
+    let mut known: BTreeSet<&str> = keys.chain(others).collect();
+    let paths = request["ProjectionExpression"].as_str().into_iter().flat_map(|expression| expression.split(','));
+    let legacy_names = items(&request["AttributesToGet"]).iter().filter_map(Value::as_str);
+    let names = paths.filter_map(|path| attribute_of(path, request)).chain(legacy_names);
+    let missing: Vec<&str> = names.filter(|&name| known.insert(name)).collect();
+    if missing.is_empty() {
+        return Ok(());
+    }
+    let problem = format!("Global secondary index {} does not project [{}]", index.index_name, missing.join(", "));
+    Err(refused("ValidationException", format!("One or more parameter values were invalid: {problem}")))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::{Layout, projection};
+
+    #[test]
+    fn a_global_index_refuses_attributes_outside_its_projection() {
+        let key = |name: &str| json!([{ "AttributeName": name, "KeyType": "HASH" }]);
+        let included = json!({ "ProjectionType": "INCLUDE", "NonKeyAttributes": ["tags"] });
+        let indexes = json!([
+            { "IndexName": "partial", "KeySchema": key("due"), "Projection": included },
+            { "IndexName": "whole", "KeySchema": key("due"), "Projection": { "ProjectionType": "ALL" } },
+        ]);
+        let table = json!({ "KeySchema": key("id"), "GlobalSecondaryIndexes": indexes });
+        let layout: Layout = serde_json::from_value(table).unwrap();
+        let read = |index: &str, paths: &str| {
+            let names = json!({ "#p": "price" });
+            let request =
+                json!({ "IndexName": index, "ProjectionExpression": paths, "ExpressionAttributeNames": names });
+            projection(&layout, &request)
+        };
+
+        read("partial", "id, due, tags[0].label").unwrap();
+        read("whole", "#p").unwrap();
+        let message = read("partial", "id, #p.net, #p.gross, shop").unwrap_err().message;
+        assert!(message.ends_with("index partial does not project [price, shop]"), "{message}");
+    }
+}
