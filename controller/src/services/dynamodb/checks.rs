@@ -7,6 +7,28 @@ use drydock_kit::{AwsError, refused};
 use drydock_storage::dynamodb::definition::Layout;
 use serde_json::Value;
 
+/// AWS's quota for the operators and functions in an update.
+const OPERATORS_MAX: usize = 300;
+
+/// An expression has no literals, so each sign is an operator, and each parenthesis after a name belongs to a function.
+fn operator_count(update: &str) -> usize {
+    let before_parentheses = update.rsplit('(').skip(1);
+    let functions = before_parentheses.filter(|text| text.trim_end().ends_with(char::is_alphabetic));
+    update.matches(['+', '-']).count() + functions.count()
+}
+
+/// Checks a single update, or those of a transaction.
+pub(super) fn operators(request: &Value) -> Result<(), AwsError> {
+    let updates = items(&request["TransactItems"]).iter().map(|part| &part["Update"]).chain([request]);
+    let mut expressions = updates.filter_map(|update| update["UpdateExpression"].as_str());
+    if expressions.all(|expression| operator_count(expression) <= OPERATORS_MAX) {
+        return Ok(());
+    }
+    // AWS stops counting at the first operator beyond the quota.
+    let problem = format!("The expression contains too many operators; operator count: {}", OPERATORS_MAX + 1);
+    Err(refused("ValidationException", format!("Invalid UpdateExpression: {problem}")))
+}
+
 /// The attribute at the start of a path. `None` if its name is malformed or undefined, which the engine refuses in AWS's words.
 fn attribute_of<'a>(path: &'a str, request: &'a Value) -> Option<&'a str> {
     let name = path.split(['.', '[']).next()?.trim();
@@ -42,7 +64,17 @@ pub(super) fn projection(layout: &Layout, request: &Value) -> Result<(), AwsErro
 mod tests {
     use serde_json::json;
 
-    use super::{Layout, projection};
+    use super::{Layout, operators, projection};
+
+    #[test]
+    fn an_update_has_at_most_300_operators_and_functions() {
+        let sums: Vec<String> = (0..300).map(|number| format!("a{number}=b+:c")).collect();
+        let update = |last: &str| json!({ "UpdateExpression": format!("SET {}, z = {last}", sums.join(",")) });
+
+        operators(&update("(b)")).unwrap();
+        operators(&update("b - :c")).unwrap_err();
+        operators(&json!({ "TransactItems": [{ "Update": update("if_not_exists (b, :c)") }] })).unwrap_err();
+    }
 
     #[test]
     fn a_global_index_refuses_attributes_outside_its_projection() {

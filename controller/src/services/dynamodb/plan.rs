@@ -60,6 +60,7 @@ impl Plan {
         if accesses.iter().map(|access| 1 + access.keys.as_ref().map_or(0, Vec::len)).sum::<usize>() > LOOKUPS_MAX {
             return Err(refused("ValidationException", format!("Too many items requested for the {operation} call")));
         }
+        checks::operators(&request)?;
         let mut plan = Self {
             operation: operation.to_owned(),
             scope: scope.clone(),
