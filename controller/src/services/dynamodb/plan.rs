@@ -36,6 +36,8 @@ pub(super) struct Plan {
 pub(super) struct Target {
     pub(super) definition: Definition,
     pub(super) keys: BTreeSet<String>,
+    /// For each index that the engine can't have, the index whose name differs only in case.
+    name_conflicts: BTreeMap<String, String>,
 }
 
 fn digest(text: &str) -> String {
@@ -73,6 +75,7 @@ impl Plan {
         };
         for access in accesses {
             if let Some(target) = plan.look_up(state, access.table) {
+                check_index_name(&target.name_conflicts, access.index)?;
                 checks::projection(&target.definition.layout, &request)?;
                 let keys = access.keys.into_iter().flatten();
                 target.keys.extend(keys.filter_map(|key| target.definition.layout.key_of(key)));
@@ -95,10 +98,10 @@ impl Plan {
                 self.aliases.insert(reference.to_owned(), alias_of_missing(reference));
                 return None;
             };
-            drop_unusable_indexes(&mut definition.layout);
+            let name_conflicts = drop_unusable_indexes(&mut definition.layout);
             let alias = alias(&definition.table_id);
             self.aliases.insert(reference.to_owned(), alias.clone());
-            self.tables.entry(alias).or_insert(Target { definition, keys: BTreeSet::new() });
+            self.tables.entry(alias).or_insert(Target { definition, keys: BTreeSet::new(), name_conflicts });
         }
         self.tables.get_mut(self.aliases.get(reference)?)
     }
@@ -126,7 +129,7 @@ impl Plan {
     /// A commit without effects, with the versions of everything that the request can read.
     pub(super) fn versions(&self, state: &State) -> Commit {
         let mut commit = Commit::default();
-        for Target { definition, keys } in self.tables.values() {
+        for Target { definition, keys, .. } in self.tables.values() {
             let id = &definition.table_id;
             let version_of = |key: &str| store::item(state, &self.scope, id, key).map(|item| item.version);
             let table = TableCommit {
@@ -142,19 +145,39 @@ impl Plan {
 }
 
 /// Without `--like-aws`, a table can have an index that AWS refuses. Such an index must not keep the table's items from being used.
-fn drop_unusable_indexes(layout: &mut Layout) {
+/// Returns the [`Target::name_conflicts`].
+fn drop_unusable_indexes(layout: &mut Layout) -> BTreeMap<String, String> {
     let global = std::mem::take(&mut layout.global_secondary_indexes);
     let local = std::mem::take(&mut layout.local_secondary_indexes);
-    let mut names = BTreeSet::new();
+    let mut names: Vec<String> = Vec::new();
+    let mut conflicts = BTreeMap::new();
+    let mut claim_name = |name: &str| {
+        if let Some(earlier) = names.iter().find(|earlier| earlier.eq_ignore_ascii_case(name)) {
+            if earlier != name {
+                conflicts.insert(name.to_owned(), earlier.clone());
+            }
+            return false;
+        }
+        names.push(name.to_owned());
+        true
+    };
     let mut is_usable = |index: &Index| {
         index.key_schema.iter().any(|element| element.key_type == "HASH")
             && index.key_schema.iter().all(|element| layout.type_of(&element.attribute_name).is_some())
-            && names.insert(index.index_name.to_ascii_lowercase())
+            && claim_name(&index.index_name)
     };
     let global: Vec<Index> = global.into_iter().filter(&mut is_usable).collect();
     let local: Vec<Index> = local.into_iter().filter(&mut is_usable).collect();
     layout.global_secondary_indexes = global;
     layout.local_secondary_indexes = local;
+    conflicts
+}
+
+/// The engine would only say that the table has no such index.
+fn check_index_name(conflicts: &BTreeMap<String, String>, index: Option<&str>) -> Result<(), AwsError> {
+    let Some((name, other)) = index.and_then(|name| conflicts.get_key_value(name)) else { return Ok(()) };
+    let problem = format!("Drydock can't read the index {name}, because its name differs from {other} only in case.");
+    Err(refused("ValidationException", format!("{problem} Create one of the indexes with another name.")))
 }
 
 fn token_of(request: &Value) -> Option<(String, String)> {
@@ -162,4 +185,25 @@ fn token_of(request: &Value) -> Option<(String, String)> {
     let mut parts = request.get("TransactItems").or_else(|| request.get("TransactStatements"))?.clone();
     parts.sort_all_objects();
     Some((token.to_owned(), digest(&parts.to_string())))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::{Layout, check_index_name, drop_unusable_indexes};
+
+    #[test]
+    fn a_read_of_an_index_whose_name_differs_only_in_case_is_refused_with_the_reason() {
+        let key = json!([{ "AttributeName": "due", "KeyType": "HASH" }]);
+        let indexes = ["byDue", "ByDue", "byDue"].map(|name| json!({ "IndexName": name, "KeySchema": key }));
+        let attributes = json!([{ "AttributeName": "due", "AttributeType": "S" }]);
+        let table = json!({ "AttributeDefinitions": attributes, "GlobalSecondaryIndexes": indexes });
+        let mut layout: Layout = serde_json::from_value(table).unwrap();
+        let conflicts = drop_unusable_indexes(&mut layout);
+
+        check_index_name(&conflicts, Some("byDue")).unwrap();
+        let message = check_index_name(&conflicts, Some("ByDue")).unwrap_err().message;
+        assert!(message.contains("differs from byDue only in case"), "{message}");
+    }
 }

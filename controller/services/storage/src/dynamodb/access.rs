@@ -25,7 +25,8 @@ pub struct Access<'a> {
     pub action: &'a str,
     /// The table's name or ARN, as the request gives it.
     pub table: &'a str,
-    index: Option<&'a str>,
+    /// The name of the index that the request reads.
+    pub index: Option<&'a str>,
     /// The keys, or whole items with their keys. `None` if the request may use any item.
     pub keys: Option<Vec<&'a Value>>,
 }
