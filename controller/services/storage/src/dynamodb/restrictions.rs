@@ -122,7 +122,8 @@ fn check_stream(request: &Value) -> Result<(), AwsError> {
 }
 
 fn judge_creation(_: &Query<'_>, request: &Value) -> Result<(), AwsError> {
-    let (Ok(layout), Some(name)) = (Layout::deserialize(request), request["TableName"].as_str()) else { return Ok(()) };
+    let Ok(layout) = Layout::deserialize(request) else { return Ok(()) };
+    let Some(name) = request["TableName"].as_str() else { return Ok(()) };
     check_name("tableName", if name.starts_with("arn:") { table_name(name) } else { name })?;
     require(layout.key_schema.len() <= 2, "KeySchema can have at most two elements")?;
     check_key(&layout, &layout.key_schema)?;
@@ -140,7 +141,8 @@ fn judge_creation(_: &Query<'_>, request: &Value) -> Result<(), AwsError> {
 
 fn judge_update(query: &Query<'_>, request: &Value) -> Result<(), AwsError> {
     let table = request["TableName"].as_str().and_then(|name| Definition::find(query.state, query.scope, name));
-    let (Some(table), Ok(declared)) = (table, Layout::deserialize(request)) else { return Ok(()) };
+    let Some(table) = table else { return Ok(()) };
+    let Ok(declared) = Layout::deserialize(request) else { return Ok(()) };
     let expires = table.expiry_attribute().is_some();
     if request["TimeToLiveSpecification"]["Enabled"] == expires {
         return Err(refused(
