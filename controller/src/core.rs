@@ -28,6 +28,7 @@ use crate::membership::members::Directory;
 use crate::membership::peer_watch;
 use crate::membership::peers::Links;
 use crate::metrics::Metrics;
+use crate::opaque::Opaque;
 use crate::ports::aws::PortCounters;
 use crate::ports::aws::registry::Uploads;
 use crate::ports::aws::session::tickets::Tickets;
@@ -65,15 +66,15 @@ pub(crate) struct Core {
     pub(crate) public_names: Arc<PublicNames>,
     /// For a new cluster.
     pub(crate) settings: BootstrapSettings,
-    pub(crate) handle: Handle<Outcome>,
+    pub(crate) handle: Opaque<Handle<Outcome>>,
     pub(crate) view: View,
-    pub(crate) events: EventRing,
+    pub(crate) events: Opaque<EventRing>,
     pub(crate) leaderships: Leaderships,
-    pub(crate) directory: Directory,
-    pub(crate) links: Links,
-    pub(crate) dirty: DirtyFeed,
+    pub(crate) directory: Opaque<Directory>,
+    pub(crate) links: Opaque<Links>,
+    pub(crate) dirty: Opaque<DirtyFeed>,
     pub(crate) admission: Admission,
-    pub(crate) invocations: Invocations,
+    pub(crate) invocations: Opaque<Invocations>,
     /// What the AWS wire holds.
     pub(crate) held: Arc<PortCounters>,
     pub(crate) seeds: Seeds,
@@ -82,21 +83,21 @@ pub(crate) struct Core {
     /// That of the data folder.
     pub(crate) disk: Disk,
     /// The bytes of images and objects.
-    pub(crate) blobs: Blobs,
+    pub(crate) blobs: Opaque<Blobs>,
     /// Layers that are being pushed.
-    pub(crate) uploads: Uploads,
+    pub(crate) uploads: Opaque<Uploads>,
     /// Opens what parameters and secrets hold.
-    pub(crate) vault: Vault,
-    pub(crate) access: Access,
+    pub(crate) vault: Opaque<Vault>,
+    pub(crate) access: Opaque<Access>,
     pub(crate) audit: Arc<Audit>,
-    pub(crate) metrics: Metrics,
-    pub(crate) services: Services,
-    pub(crate) checks: Checks,
-    pub(crate) execs: Execs,
-    pub(crate) edges: Edges,
+    pub(crate) metrics: Opaque<Metrics>,
+    pub(crate) services: Opaque<Services>,
+    pub(crate) checks: Opaque<Checks>,
+    pub(crate) execs: Opaque<Execs>,
+    pub(crate) edges: Opaque<Edges>,
     pub(crate) tickets: Tickets,
     /// The leader's scope, while this controller leads.
-    pub(crate) leader: ArcSwapOption<Leader>,
+    pub(crate) leader: Opaque<ArcSwapOption<Leader>>,
 }
 
 impl Core {

@@ -26,6 +26,7 @@ mod like_aws;
 pub mod limits;
 mod membership;
 mod metrics;
+mod opaque;
 mod ports;
 mod replica;
 mod requests;

@@ -54,7 +54,7 @@ mod tests {
         let user = User { name: "ann".to_owned(), access_key_id: "AKIAANN".to_owned(), ..User::default() };
         let caller = Caller::of_user(scope, user);
         let mut login = Login::new(caller.clone(), "right", 7);
-        let mut repeat = |index, id, secret| login.repeat(&Version { state: empty_state(), index }, id, secret);
+        let mut repeat = |index, id, secret| login.repeat(&Version::new(empty_state(), index), id, secret);
         assert_eq!(repeat(7, "AKIAANN", "right"), Some(caller));
         assert_eq!(repeat(7, "AKIAANN", "wrong"), None);
         assert_eq!(repeat(7, "AKIAANN", ""), None);

@@ -43,7 +43,7 @@ pub(crate) struct Explainer<'a> {
 
 impl<'a> Explainer<'a> {
     /// For the moment `now`, which is no earlier than the state's own time.
-    pub(crate) const fn new(version: &'a Version, scope: &'a Scope, now: Millis, cloudwatch: &'a CloudWatch) -> Self {
+    pub(crate) fn new(version: &'a Version, scope: &'a Scope, now: Millis, cloudwatch: &'a CloudWatch) -> Self {
         Self {
             state: &version.state,
             index: version.index,

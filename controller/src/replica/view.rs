@@ -8,13 +8,21 @@ use arc_swap::ArcSwap;
 use drydock_state::State;
 use tokio::sync::watch;
 
+use crate::opaque::Opaque;
+
 /// One version of the state.
 #[derive(Debug)]
 pub(crate) struct Version {
     /// As of `index`.
-    pub(crate) state: State,
+    pub(crate) state: Opaque<State>,
     /// Everything up to this entry of the log is in it.
     pub(crate) index: u64,
+}
+
+impl Version {
+    pub(crate) fn new(state: State, index: u64) -> Self {
+        Self { state: Opaque::new(state), index }
+    }
 }
 
 /// The newest version; clones share it.
@@ -26,7 +34,7 @@ pub(crate) struct View {
 
 impl View {
     pub(crate) fn new(state: State, index: u64) -> Self {
-        let version = Arc::new(ArcSwap::from_pointee(Version { state, index }));
+        let version = Arc::new(ArcSwap::from_pointee(Version::new(state, index)));
         Self { version, index: watch::Sender::new(index) }
     }
 
@@ -42,7 +50,7 @@ impl View {
 
     /// Replaces the version; called by the consensus thread alone.
     pub(crate) fn publish(&self, state: State, index: u64) {
-        self.version.store(Arc::new(Version { state, index }));
+        self.version.store(Arc::new(Version::new(state, index)));
         self.index.send_replace(index);
     }
 

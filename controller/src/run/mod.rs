@@ -37,6 +37,7 @@ use crate::membership::peers::server::PeerService;
 use crate::membership::peers::{Credentials, Dismissed, Links, from_hex, hex};
 use crate::membership::{changes, foreign, founding, recovery};
 use crate::metrics::Metrics;
+use crate::opaque::Opaque;
 use crate::ports::aws::fallback::Fallbacks;
 use crate::ports::aws::gate::Gate;
 use crate::ports::aws::session::tickets::Tickets;
@@ -417,32 +418,32 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
         hands_on: config.aws.as_ref().is_some_and(|port| port.other_clouds().next().is_some()),
         public_names: Arc::new(config.known_names()),
         settings: config.settings.clone(),
-        handle: handle.clone(),
+        handle: Opaque::new(handle.clone()),
         view,
-        events,
+        events: Opaque::new(events),
         leaderships,
-        directory: directory.clone(),
-        links: links.clone(),
-        dirty,
+        directory: Opaque::new(directory.clone()),
+        links: Opaque::new(links.clone()),
+        dirty: Opaque::new(dirty),
         admission: Admission::default(),
-        invocations,
+        invocations: Opaque::new(invocations),
         held: Arc::default(),
         seeds,
         clock: Clock::new(config.clocks.clone()),
         standstill: Default::default(),
         disk: Disk::of(&config.data_dir),
-        blobs: Blobs::open(&config.data_dir),
-        uploads: Default::default(),
-        vault,
-        access: Access::new(config),
+        blobs: Opaque::new(Blobs::open(&config.data_dir)),
+        uploads: Opaque::new(Default::default()),
+        vault: Opaque::new(vault),
+        access: Opaque::new(Access::new(config)),
         audit,
-        metrics,
-        checks: Default::default(),
-        execs: Execs::default(),
-        services: Services::new(&config.traces),
-        edges: Edges::default(),
+        metrics: Opaque::new(metrics),
+        checks: Opaque::new(Default::default()),
+        execs: Opaque::new(Execs::default()),
+        services: Opaque::new(Services::new(&config.traces)),
+        edges: Opaque::new(Edges::default()),
         tickets: Tickets::default(),
-        leader: arc_swap::ArcSwapOption::empty(),
+        leader: Opaque::new(arc_swap::ArcSwapOption::empty()),
     });
     forwarded.begin(Arc::clone(&core));
     let (name, doors) = (config.name.clone(), joining::doors(config, !directory.now().by_id.is_empty()));

@@ -56,7 +56,7 @@ impl Directory for DirectoryApi {
 /// Returns when nobody reads the stream any more.
 async fn send_updates(core: &Core, to: &mpsc::Sender<Result<Update, Status>>) -> Option<()> {
     let mut applied = core.view.subscribe();
-    let (mut sent, mut sent_controllers) = (Arc::new(Version { state: State::default(), index: 0 }), None);
+    let (mut sent, mut sent_controllers) = (Arc::new(Version::new(State::default(), 0)), None);
     let mut private_zones = PrivateZones::default();
     loop {
         applied.mark_unchanged();
