@@ -15,11 +15,12 @@ use serde_json::json;
 use tokio::sync::mpsc;
 
 use super::TrafficFlags;
+use super::atomic_file::replace_with_mode;
 use super::capacity::{Capacity, zone_letters};
 use super::console::Console;
 use super::engine_flags::EngineFlags;
 use super::exposure::Exposure;
-use super::layout::{ControllerPlace, DataDir, FLEET, Layout, replace_with_mode, taken};
+use super::layout::{ControllerPlace, DataDir, FLEET, Layout, taken};
 use super::supervise::{NOTICES_MAX, Notice, Program, Supervised};
 use super::{image, ready};
 use crate::aws_flags::AwsFlags;

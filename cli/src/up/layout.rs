@@ -4,13 +4,13 @@
 use std::fs::{File, TryLockError};
 use std::io::{Read as _, Seek as _, Write as _};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpListener};
-use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
 use drydock_node_agent::config::FLEET_MAX;
 use drydock_state::quotas::INSTANCES_A_CLUSTER_MAX;
 use serde::{Deserialize, Serialize};
 
+use super::atomic_file::replace;
 use crate::failure::Failure;
 
 /// The first controller's API; each further controller's is [`PORTS_A_CONTROLLER`] higher.
@@ -467,26 +467,6 @@ fn free_port(held: &mut Vec<TcpListener>) -> Result<u16, Failure> {
 fn random_id() -> Result<u64, Failure> {
     let random = || getrandom::u64().map_err(|error| Failure::Other(format!("no randomness for an id: {error}")));
     random().map(|id| id.max(1))
-}
-
-/// Writes a file so that a crash leaves the old one or the new one.
-///
-/// # Errors
-/// The folder can't be written.
-pub fn replace(file: &Path, text: &str) -> Result<(), Failure> {
-    replace_with_mode(file, text, 0o666)
-}
-
-/// Like [`replace`], with these permissions before the umask.
-///
-/// # Errors
-/// The folder can't be written.
-pub fn replace_with_mode(file: &Path, text: &str, mode: u32) -> Result<(), Failure> {
-    let doing = || Failure::system(format!("can't write {}", file.display()));
-    let beside = file.with_extension("new");
-    let mut new = File::options().write(true).create(true).truncate(true).mode(mode).open(&beside).map_err(doing())?;
-    new.write_all(text.as_bytes()).and_then(|()| new.sync_all()).map_err(doing())?;
-    std::fs::rename(&beside, file).map_err(doing())
 }
 
 #[cfg(test)]

@@ -1,6 +1,7 @@
 //! `drydock up`: controllers and container instances on this machine, each a process of its own, under one supervisor.
 
 mod activity;
+mod atomic_file;
 pub mod capacity;
 pub mod children;
 pub mod clean;
