@@ -75,12 +75,16 @@ impl Controller {
         self.known.own.iter().map(ToString::to_string).collect()
     }
 
-    /// Reads its file of keys again, and compares with those that answer now.
-    pub(crate) fn compare_keys(&mut self, told: Vec<(RaftId, Vec<String>)>) {
+    pub(super) fn read_keys(&mut self) {
         if self.known.own != self.key_file {
             self.known.own.clone_from(&self.key_file);
             self.known.may_encrypt = None;
         }
+    }
+
+    /// Reads its file of keys again, and compares with those that answer now.
+    pub(crate) fn compare_keys(&mut self, told: Vec<(RaftId, Vec<String>)>) {
+        self.read_keys();
         let answering: Vec<RaftId> = told.iter().map(|(id, _)| *id).collect();
         let votes = |id| self.members.get(id).is_some_and(|member| member.standing == Standing::Voter);
         self.known.keys = Keys::default();

@@ -265,6 +265,8 @@ impl Controller {
     /// The process starts on its disk. `history` is what others agree upon.
     pub(crate) fn start(&mut self, config: Config, seed: u64, history: History) -> Result<(), String> {
         self.reads = self.program;
+        // A real controller has read its keys before it answers a peer.
+        self.read_keys();
         self.store = self.disk.open();
         let text = |error: StoreError| error.to_string();
         if self.store.load().map_err(text)?.is_none() {
