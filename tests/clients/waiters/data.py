@@ -27,6 +27,7 @@ def identities() -> None:
 def stores() -> None:
     s3 = client("s3")
     dynamodb = client("dynamodb")
+    kinesis = client("kinesis")
     # The second round needs the names that the first round has freed.
     for _ in range(2):
         s3.create_bucket(Bucket="files")
@@ -48,8 +49,16 @@ def stores() -> None:
         dynamodb.put_item(TableName="locks", Item={"id": {"S": "a"}})
         dynamodb.update_contributor_insights(TableName="locks", ContributorInsightsAction="ENABLE")
         wait("dynamodb", "contributor_insights_enabled", TableName="locks")
+        kinesis.create_stream(StreamName="changes", ShardCount=1)
+        wait("kinesis", "stream_exists", StreamName="changes")
+        stream = kinesis.describe_stream(StreamName="changes")["StreamDescription"]
+        dynamodb.enable_kinesis_streaming_destination(TableName="locks", StreamArn=stream["StreamARN"])
+        wait("dynamodb", "kinesis_streaming_destination_active", TableName="locks")
+        dynamodb.put_item(TableName="locks", Item={"id": {"S": "b"}})
         dynamodb.delete_table(TableName="locks")
         wait("dynamodb", "table_not_exists", TableName="locks")
+        kinesis.delete_stream(StreamName="changes")
+        wait("kinesis", "stream_not_exists", StreamName="changes")
 
 
 def database_instance() -> None:
