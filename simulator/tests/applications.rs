@@ -6,7 +6,7 @@ use drydock_services::ALL;
 use drydock_simulator::{Fault, Figures, FiredTimers, Plan, Random, campaign, night};
 
 /// The timers that no night reaches, in the order of the registry.
-const UNREACHED: [&str; 5] = [
+const UNREACHED: [&str; 4] = [
     // It forgets a closed stream after a day.
     "dynamodbstreams:stream",
     // It adopts the tables of earlier releases, and applications begin after the upgrade.
@@ -15,9 +15,9 @@ const UNREACHED: [&str; 5] = [
     "states:log",
     // It removes a request after three hours, and setting the clock doesn't shorten that wait.
     "cloudformation:custom-request",
-    // It discards records after a day or more.
-    "shards:shard",
 ];
+/// This timer discards records after a day or more, which only a few nights reach.
+const RARE: &str = "shards:shard";
 /// Any change to the product can lead a seed into one long outage, so the tests continue with further seeds, up to this many.
 const NIGHTS_MAX: u64 = 16;
 
@@ -36,7 +36,7 @@ fn every_service_fires_a_timer_while_controllers_fail() {
     let is_covered = (1..=NIGHTS_MAX).any(|seed| {
         fired.merge(play(seed, plan, 90_000).timers);
         ALL.services().all(|service| {
-            service.timers.iter().all(|timer| UNREACHED.contains(&timer.kind))
+            service.timers.iter().all(|timer| UNREACHED.contains(&timer.kind) || timer.kind == RARE)
                 || service.timers.iter().any(|timer| fired.contains(timer))
         })
     });
@@ -47,15 +47,16 @@ fn every_service_fires_a_timer_while_controllers_fail() {
 #[ignore = "full"]
 fn every_timer_fires_under_all_faults() {
     const NIGHTS_MIN: u64 = 6;
+    let missing = |fired: &FiredTimers| fired.missing().into_iter().filter(|kind| *kind != RARE).collect::<Vec<_>>();
     let mut fired = FiredTimers::default();
     for number in 1..=NIGHTS_MAX {
         let seed = 10 + number;
         fired.merge(play(seed, Plan::of(&mut Random::new(seed)), 300_000).timers);
-        if number >= NIGHTS_MIN && fired.missing() == UNREACHED {
+        if number >= NIGHTS_MIN && missing(&fired) == UNREACHED {
             break;
         }
     }
-    assert_eq!(fired.missing(), UNREACHED);
+    assert_eq!(missing(&fired), UNREACHED);
 }
 
 #[test]
