@@ -40,7 +40,8 @@ const BROKEN_ON_PURPOSE: [(&str, &str); 2] = [("docs/guides/tutorial.md", "api")
 
 /// A snippet's lines that begin like this are skipped. Logs and responses arrive later than a script asks for them, and the
 /// cluster has no Docker engine.
-const SKIPPED_IN_SNIPPETS: [&str; 4] = ["aws logs ", "curl ", "docker ", "aws ecr get-login-password | docker "];
+const SKIPPED_IN_SNIPPETS: [&str; 4] =
+    ["aws logs filter-log-events ", "curl ", "docker ", "aws ecr get-login-password | docker "];
 
 /// A shell in which the commands of one page are run.
 struct Shell {
