@@ -1,14 +1,39 @@
 //! What AWS refuses in a request about items, and the engine would accept. Pure.
+//!
+//! A request whose fields have the wrong types passes these checks, because the engine refuses it in AWS's words.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use drydock_kit::resources::items;
 use drydock_kit::{AwsError, refused};
 use drydock_storage::dynamodb::definition::Layout;
+use serde::Deserialize;
 use serde_json::Value;
 
 /// AWS's quota for the operators and functions in an update.
 const OPERATORS_MAX: usize = 300;
+
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct Write {
+    update_expression: Option<String>,
+    transact_items: Option<Vec<TransactItem>>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct TransactItem {
+    update: Option<Write>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct Read {
+    index_name: Option<String>,
+    projection_expression: Option<String>,
+    attributes_to_get: Option<Vec<String>>,
+    expression_attribute_names: Option<BTreeMap<String, String>>,
+}
 
 /// An expression has no literals, so each sign is an operator, and each parenthesis after a name belongs to a function.
 fn operator_count(update: &str) -> usize {
@@ -19,8 +44,9 @@ fn operator_count(update: &str) -> usize {
 
 /// Checks a single update, or those of a transaction.
 pub(super) fn operators(request: &Value) -> Result<(), AwsError> {
-    let updates = items(&request["TransactItems"]).iter().map(|part| &part["Update"]).chain([request]);
-    let mut expressions = updates.filter_map(|update| update["UpdateExpression"].as_str());
+    let Ok(write) = Write::deserialize(request) else { return Ok(()) };
+    let updates = write.transact_items.iter().flatten().filter_map(|item| item.update.as_ref()).chain([&write]);
+    let mut expressions = updates.filter_map(|update| update.update_expression.as_deref());
     if expressions.all(|expression| operator_count(expression) <= OPERATORS_MAX) {
         return Ok(());
     }
@@ -30,10 +56,10 @@ pub(super) fn operators(request: &Value) -> Result<(), AwsError> {
 }
 
 /// The attribute at the start of a path. `None` if its name is malformed or undefined, which the engine refuses in AWS's words.
-fn attribute_of<'a>(path: &'a str, request: &'a Value) -> Option<&'a str> {
+fn attribute_of<'a>(path: &'a str, read: &'a Read) -> Option<&'a str> {
     let name = path.split(['.', '[']).next()?.trim();
     if name.starts_with('#') {
-        return request["ExpressionAttributeNames"][name].as_str();
+        return read.expression_attribute_names.as_ref()?.get(name).map(String::as_str);
     }
     let is_plain = !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
     is_plain.then_some(name)
@@ -41,7 +67,9 @@ fn attribute_of<'a>(path: &'a str, request: &'a Value) -> Option<&'a str> {
 
 /// Unlike a local index, a global index can't fetch attributes from its table.
 pub(super) fn projection(layout: &Layout, request: &Value) -> Result<(), AwsError> {
-    let index = layout.global_secondary_indexes.iter().find(|index| request["IndexName"] == index.index_name);
+    let Ok(read) = Read::deserialize(request) else { return Ok(()) };
+    let Some(index_name) = &read.index_name else { return Ok(()) };
+    let index = layout.global_secondary_indexes.iter().find(|index| index.index_name == *index_name);
     let Some(index) = index else { return Ok(()) };
     if !matches!(index.projection.get("ProjectionType").and_then(Value::as_str), Some("KEYS_ONLY" | "INCLUDE")) {
         return Ok(());
@@ -49,9 +77,9 @@ pub(super) fn projection(layout: &Layout, request: &Value) -> Result<(), AwsErro
     let keys = layout.key_schema.iter().chain(&index.key_schema).map(|element| element.attribute_name.as_str());
     let others = index.projection.get("NonKeyAttributes").into_iter().flat_map(items).filter_map(Value::as_str);
     let mut known: BTreeSet<&str> = keys.chain(others).collect();
-    let paths = request["ProjectionExpression"].as_str().into_iter().flat_map(|expression| expression.split(','));
-    let legacy_names = items(&request["AttributesToGet"]).iter().filter_map(Value::as_str);
-    let names = paths.filter_map(|path| attribute_of(path, request)).chain(legacy_names);
+    let paths = read.projection_expression.iter().flat_map(|expression| expression.split(','));
+    let legacy_names = read.attributes_to_get.iter().flatten().map(String::as_str);
+    let names = paths.filter_map(|path| attribute_of(path, &read)).chain(legacy_names);
     let missing: Vec<&str> = names.filter(|&name| known.insert(name)).collect();
     if missing.is_empty() {
         return Ok(());
