@@ -36,7 +36,8 @@ pub fn confine(command: &mut Command, home: &Path, names: &[&str]) {
     command.arg("--disable-features=MediaRouter,DialMediaRouteProvider,OptimizationHints");
     command.arg(format!("--user-data-dir={}", home.join("chromium").display()));
     let names: String = names.iter().map(|name| format!("MAP {name} 127.0.0.1, ")).collect();
-    command.arg(format!("--host-resolver-rules={names}MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"));
+    // Each load balancer has its own loopback address.
+    command.arg(format!("--host-resolver-rules={names}MAP * ~NOTFOUND, EXCLUDE 127.*.*.*"));
 }
 
 /// A browser with its one page.
@@ -60,7 +61,7 @@ impl Browser {
     pub async fn start(home: &Path) -> Result<Self> {
         let mut command = Command::new("sh");
         command.args(["-c", OVER_A_PIPE, "chromium"]).stdin(Stdio::piped()).stdout(Stdio::piped());
-        confine(&mut command, home, &[]);
+        confine(&mut command, home, &["*.localhost"]);
         let mut child = tokio::process::Command::from(command).kill_on_drop(true).spawn()?;
         let (commands, answers) = child.stdin.take().zip(child.stdout.take().map(BufReader::new)).context("pipes")?;
         let mut browser =

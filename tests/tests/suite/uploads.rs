@@ -5,6 +5,7 @@ use std::process::Command;
 
 use anyhow::{Context as _, Result, ensure};
 use drydock_tests::aws_port::call_in;
+use drydock_tests::chromium::{self, Browser};
 use drydock_tests::docker::Engine;
 use drydock_tests::process::Run;
 use drydock_tests::{engines, stage, wait, workspace};
@@ -56,6 +57,24 @@ async fn upload(origin: &str, name: &str) -> Result<Value> {
     let response = Run::of(post.args(["-F", &format!("file=hello;filename={name}")]))?.ok()?;
     ensure!(response.to_lowercase().contains(&format!("access-control-allow-origin: {origin}")), "{response}");
     listed(origin, name).await
+}
+
+/// Unlike curl, a browser enforces the bucket's CORS rules, and runs the page's own script.
+async fn upload_in_browser(folder: &Path, origin: &str) -> Result<()> {
+    if !chromium::is_installed() {
+        drydock_tests::skipped("Chromium isn't installed");
+        return Ok(());
+    }
+    let file = folder.join("grüße & more.pdf");
+    std::fs::write(&file, vec![b'x'; 3_000_000])?;
+    let mut browser = Browser::start(folder).await?;
+    browser.open(origin).await?;
+    let input = browser.call("Runtime.evaluate", json!({ "expression": "document.querySelector('input')" })).await?;
+    let choice = json!({ "objectId": input["result"]["objectId"], "files": [file] });
+    browser.call("DOM.setFileInputFiles", choice).await?;
+    browser.shows("[role=status]", &["grüße & more.pdf was uploaded."]).await?;
+    browser.shows("tbody", &["grüße & more.pdf", "3000000", "application/pdf"]).await?;
+    browser.close().await
 }
 
 async fn listed(origin: &str, name: &str) -> Result<Value> {
@@ -110,6 +129,7 @@ async fn an_upload_reaches_the_function_before_and_after_a_deployment_and_a_rest
 
     let first = upload(origin, "a note.txt").await?;
     assert_eq!([&first["bytes"], &first["release"], &first["mediaType"]], ["5", "1", "text/plain"]);
+    upload_in_browser(folder.path(), origin).await?;
     push(folder.path(), &image, repository, "2")?;
     has_succeeded(&up, 2).await?;
     assert_eq!(upload(origin, "second.html").await?["release"], "2");
