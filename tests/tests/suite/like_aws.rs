@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context as _, Result, ensure};
-use drydock_tests::aws_port::{call_in, call_query, done};
+use drydock_tests::aws_port::{call_in, call_query, call_rest, done};
 use drydock_tests::cluster::{Cluster, Options};
 use drydock_tests::process::Run;
 use drydock_tests::{docker, ports, wait};
@@ -40,6 +40,36 @@ fn queued_orders(up: &Up) -> Result<Value> {
     let request = json!({ "QueueUrl": "orders", "AttributeNames": ["All"] });
     let mut response = call_in(&up.aws, "us-east-1/sqs", "AmazonSQS.GetQueueAttributes", &request)?.json()?;
     Ok(response["Attributes"]["ApproximateNumberOfMessages"].take())
+}
+
+async fn mapping_reports(up: &Up, beginning: &str) -> Result<String> {
+    let has_result = async || {
+        let line = "GET /2015-03-31/event-source-mappings";
+        let listed = call_rest(&up.aws, "us-east-1/lambda", line, &Value::Null)?.json()?;
+        let result = listed["EventSourceMappings"][0]["LastProcessingResult"].as_str();
+        result.filter(|result| result.starts_with(beginning)).map(str::to_owned).with_context(|| listed.to_string())
+    };
+    Ok(wait::until("the mapping has its result", WAIT, has_result).await?.0)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_mapping_says_that_it_may_not_read_its_stream_and_keeps_its_position() -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let flags = ["--like-aws", "--runtime", "simulated", "--controllers", "1", "--instances", "1"];
+    let (up, running) = Up::start(folder.path(), &flags).await?;
+    let template =
+        drydock_tests::workspace::root().join("tests/tests/suite/like_aws_stream.yaml").display().to_string();
+    let deploy = |action| up.drydock(&["stack", "deploy", "clicks", "-f", &template, "-p", action]);
+    deploy("Action=kinesis:*")?;
+    deploy("Action=kinesis:PutRecord")?;
+    let record = json!({ "StreamName": "clicks", "PartitionKey": "a", "Data": "AA==" });
+    ensure!(call_in(&up.aws, "us-east-1/kinesis", "Kinesis_20131202.PutRecord", &record)?.status == 200);
+
+    let problem = mapping_reports(&up, "PROBLEM: ").await?;
+    assert!(problem.contains("kinesis:Get"), "{problem}");
+    deploy("Action=kinesis:*")?;
+    mapping_reports(&up, "OK").await?;
+    running.terminate(WAIT).await.map(drop)
 }
 
 #[tokio::test(flavor = "multi_thread")]

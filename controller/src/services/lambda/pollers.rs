@@ -87,9 +87,9 @@ impl Poller {
         while self.host.view().now().state.document_row(&self.key).is_some() {
             while batches.try_join_next().map(joined).is_some() {}
             let source = Source::find(&self.host.view().now().state, &self.caller.scope, &self.key.name);
-            match source
-                .filter(|source| source.concurrency > 0 && !self.is_denied(&source.queue_arn, &source.function_arn))
-            {
+            match source.filter(|source| {
+                source.concurrency > 0 && self.denial(&source.queue_arn, &source.function_arn).is_none()
+            }) {
                 None => drop(timeout(POLLER_PAUSE, self.changed.notified()).await),
                 // Nothing is received that can't be started, because each receive counts towards the dead-letter queue.
                 Some(source) if batches.len() >= source.concurrency => {
@@ -105,9 +105,9 @@ impl Poller {
         batches.join_all().await;
     }
 
-    pub(super) fn is_denied(&self, source_arn: &str, function_arn: &str) -> bool {
+    pub(super) fn denial(&self, source_arn: &str, function_arn: &str) -> Option<String> {
         let state = &self.host.view().now().state;
-        self.host.services().like_aws.denial(state, &self.caller.scope, source_arn, function_arn).is_some()
+        self.host.services().like_aws.denial(state, &self.caller.scope, source_arn, function_arn)
     }
 
     async fn call(

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use drydock_kit::Query;
 use drydock_lambda::proto::lambda::InvocationRequest;
+use drydock_lambda::proto::state::{LambdaProgress, StreamCheckpoint};
 use drydock_lambda::streams::{Attempt, Batch, Plan, Retries, Trigger};
 use drydock_model::ids;
 use drydock_state::Command;
@@ -37,7 +38,7 @@ impl Poller {
         let mut batches = FuturesUnordered::new();
         while self.host.view().now().state.document_row(&self.key).is_some() {
             let mut wake_at = Some(Instant::now() + POLLER_PAUSE);
-            if let Some(trigger) = self.trigger() {
+            if let Some(trigger) = self.allowed_trigger(&busy).await {
                 for (number, plan, retries) in self.plan_batches(&trigger, &mut resting, &busy) {
                     busy.insert(number);
                     batches.push(Box::pin(self.run_batch(Arc::clone(&trigger), number, plan, retries)));
@@ -56,9 +57,37 @@ impl Poller {
         while batches.next().await.is_some() {}
     }
 
-    fn trigger(&self) -> Option<Arc<Trigger>> {
+    /// The mapping, if it can work now. If its role may not read the stream, the denial becomes its `LastProcessingResult`.
+    async fn allowed_trigger(&self, busy: &BTreeSet<u32>) -> Option<Arc<Trigger>> {
         let trigger = Trigger::find(&self.host.view().now().state, &self.caller.scope, &self.key.name)?;
-        (!self.is_denied(trigger.mapping.event_source_arn(), trigger.mapping.function_arn())).then(|| Arc::new(trigger))
+        let Some(denial) = self.denial(trigger.mapping.event_source_arn(), trigger.mapping.function_arn()) else {
+            return Some(Arc::new(trigger));
+        };
+        // Another checkpoint could invalidate that of a batch under way.
+        if busy.is_empty()
+            && let Some(checkpoint) = self.checkpoint_with_result(&trigger, format!("PROBLEM: {denial}"))
+        {
+            self.host.insist(&self.caller, &Command::Call(checkpoint.to_call())).await;
+        }
+        None
+    }
+
+    /// A checkpoint that passes no record. `None` if no record waits, or if the mapping already has this result.
+    fn checkpoint_with_result(&self, trigger: &Trigger, result: String) -> Option<StreamCheckpoint> {
+        let version = self.host.view().now();
+        let progress: LambdaProgress = version.state.document(&self.caller.scope, &self.key.name)?;
+        if progress.result == result {
+            return None;
+        }
+        let (shard, position) = trigger.unread(&version.state, &self.caller.scope).pop()?;
+        Some(StreamCheckpoint {
+            uuid: trigger.mapping.uuid().to_owned(),
+            shard: shard.number,
+            previous: progress.positions.get(&shard.number).copied(),
+            position,
+            result: Some(result),
+            failure: None,
+        })
     }
 
     /// The batches that can start, for the shards that have waited longest. Each says whether the function gets it.
