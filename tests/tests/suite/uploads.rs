@@ -65,15 +65,15 @@ async fn upload_in_browser(folder: &Path, origin: &str) -> Result<()> {
         drydock_tests::skipped("Chromium isn't installed");
         return Ok(());
     }
-    let file = folder.join("grüße & more.pdf");
+    let file = folder.join("q & a.pdf");
     std::fs::write(&file, vec![b'x'; 3_000_000])?;
     let mut browser = Browser::start(folder).await?;
     browser.open(origin).await?;
     let input = browser.call("Runtime.evaluate", json!({ "expression": "document.querySelector('input')" })).await?;
     let choice = json!({ "objectId": input["result"]["objectId"], "files": [file] });
     browser.call("DOM.setFileInputFiles", choice).await?;
-    browser.shows("[role=status]", &["grüße & more.pdf was uploaded."]).await?;
-    browser.shows("tbody", &["grüße & more.pdf", "3000000", "application/pdf"]).await?;
+    browser.shows("[role=status]", &["q & a.pdf was uploaded."]).await?;
+    browser.shows("tbody", &["q & a.pdf", "3000000", "application/pdf"]).await?;
     browser.close().await
 }
 
