@@ -144,6 +144,31 @@ async fn of_two_that_were_recovered_one_goes_on() {
     cluster.stop().await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_recovered_controller_has_its_name_and_addresses_from_its_first_response() {
+    let mut cluster = Cluster::start(1).await;
+    let member = &mut cluster.members[0];
+    create(member, "before").await;
+    member.stop().await;
+    Remains::read(&member.config.data_dir).unwrap().recover().unwrap();
+    member.restart().await;
+
+    let status = eventually("it responds", || member.status()).await;
+    let shown = &status.controllers[0];
+    assert_eq!(shown.name, member.config.name);
+    assert_eq!(shown.api_address, member.api);
+    assert_eq!(shown.peer_address, member.config.peer.listen.to_string());
+
+    // Other members know only what the log records.
+    cluster.join("second").await;
+    eventually("the new member knows the recovered one", || async {
+        let controllers = cluster.members[1].status().await?.controllers;
+        controllers.into_iter().find(|other| other.name == shown.name && other.api_address == shown.api_address)
+    })
+    .await;
+    cluster.stop().await;
+}
+
 /// No snapshot exists yet, so recovery applies the write of IAM from the log.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn recovery_applies_the_writes_of_services() {

@@ -178,7 +178,7 @@ impl Core {
             if there.name != new.name && !there.name.is_empty() {
                 return Err(refused(Code::AlreadyExists, format!("controller {} is {:?} already", new.id, there.name)));
             }
-            if (&there.api_address, &there.peer_address) == (&new.api_address, &new.peer_address) {
+            if there.is_recorded_as(&new) {
                 return Ok(()); // It asked before.
             }
             // It moved.
@@ -196,6 +196,10 @@ impl Core {
                     other.name, other.peer_address, other.id
                 ),
             ));
+        }
+        // A learner fetches its snapshot from the address that the snapshot names, so that address must be in the log first.
+        if members.by_id.values().any(|member| !member.is_recorded) {
+            return Err(ApiError::Unavailable("the leader hasn't recorded its own address yet; retry".to_owned()));
         }
         self.handle.add_learner(new.id, context, move |done| drop(tell.send(done)));
         self.changed(told).await

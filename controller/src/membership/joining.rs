@@ -48,8 +48,7 @@ pub(crate) async fn announce(core: Arc<Core>, doors: Vec<String>, new: AddContro
     for turn in 0_usize.. {
         let members = core.directory.now();
         let there = members.by_id.get(&core.me);
-        if there.is_some_and(|there| (&there.api_address, &there.peer_address) == (&new.api_address, &new.peer_address))
-        {
+        if there.is_some_and(|there| there.is_recorded_as(&new)) {
             break;
         }
         let door = doors.get(turn % doors.len().max(1));

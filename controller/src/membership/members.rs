@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use arc_swap::ArcSwap;
 use drydock_consensus::{Membership, RaftId, Standing};
-use drydock_proto::control::Controller;
+use drydock_proto::control::{AddControllerRequest, Controller};
 use prost::Message as _;
 use tokio::sync::watch;
 
@@ -18,6 +18,17 @@ pub(crate) struct MemberInfo {
     pub(crate) api_address: String,
     pub(crate) peer_address: String,
     pub(crate) votes: bool,
+    /// Whether the name and the addresses come from the log. If not, they come from this controller's configuration.
+    pub(crate) is_recorded: bool,
+}
+
+impl MemberInfo {
+    /// Whether the log already has the addresses that the member announces.
+    pub(crate) fn is_recorded_as(&self, announcement: &AddControllerRequest) -> bool {
+        self.is_recorded
+            && self.api_address == announcement.api_address
+            && self.peer_address == announcement.peer_address
+    }
 }
 
 /// All controllers by id, and the ids that were ever removed.
@@ -28,8 +39,10 @@ pub(crate) struct Members {
 }
 
 /// The current [`Members`]; clones share it.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone)]
 pub(crate) struct Directory {
+    /// This controller, as it is configured.
+    own: Arc<AddControllerRequest>,
     members: Arc<ArcSwap<Members>>,
     changes: watch::Sender<u64>,
 }
@@ -44,10 +57,21 @@ impl Members {
                 api_address: context.api_address,
                 peer_address: context.peer_address,
                 votes: member.standing == Standing::Voter,
+                is_recorded: true,
             };
             (*id, info)
         });
         Self { by_id: by_id.collect(), removed: membership.removed().clone() }
+    }
+
+    /// A restored or recovered controller has no name and no addresses in the log until its announcement is committed. It already
+    /// serves before that, and must not give clients and agents an empty address.
+    fn fill_in(&mut self, own: &AddControllerRequest) {
+        let Some(member) = self.by_id.get_mut(&own.id).filter(|member| member.name.is_empty()) else { return };
+        member.name.clone_from(&own.name);
+        member.api_address.clone_from(&own.api_address);
+        member.peer_address.clone_from(&own.peer_address);
+        member.is_recorded = false;
     }
 
     /// The member with that name or id.
@@ -83,6 +107,11 @@ impl Members {
 }
 
 impl Directory {
+    /// The directory of the controller `own`, without members.
+    pub(crate) fn new(own: AddControllerRequest) -> Self {
+        Self { own: Arc::new(own), members: Arc::default(), changes: watch::Sender::default() }
+    }
+
     /// The members now.
     pub(crate) fn now(&self) -> Arc<Members> {
         self.members.load_full()
@@ -90,7 +119,8 @@ impl Directory {
 
     /// The membership changed.
     pub(crate) fn set(&self, membership: &Membership) {
-        let next = Members::of(membership);
+        let mut next = Members::of(membership);
+        next.fill_in(&self.own);
         let same = **self.members.load() == next;
         self.members.store(Arc::new(next));
         if !same {
@@ -139,13 +169,36 @@ fn decode_context(bytes: &[u8]) -> Controller {
 mod tests {
     use drydock_consensus::Membership;
 
-    use super::{Directory, encode_context};
+    use super::{AddControllerRequest, Directory, encode_context};
+
+    fn own() -> AddControllerRequest {
+        AddControllerRequest { id: 7, name: "a".into(), api_address: "a:1".into(), peer_address: "a:2".into() }
+    }
+
+    #[test]
+    fn the_configuration_stands_in_only_for_a_blank_record_of_this_controller() {
+        let directory = Directory::new(own());
+        for (id, stored, expected, is_recorded) in [
+            (7, ["", "", ""], ["a", "a:1", "a:2"], false),
+            (7, ["a", "a:1", "a:2"], ["a", "a:1", "a:2"], true),
+            (7, ["a", "old:1", "a:2"], ["a", "old:1", "a:2"], false),
+            (7, ["a", "a:1", "old:2"], ["a", "a:1", "old:2"], false),
+            (9, ["", "", ""], ["", "", ""], false),
+        ] {
+            let context = encode_context(stored[0], stored[1], stored[2]);
+            directory.set(&Membership::bootstrap([(id, context)]).unwrap());
+            let members = directory.now();
+            let member = &members.by_id[&id];
+            assert_eq!([&member.name, &member.api_address, &member.peer_address], expected);
+            assert_eq!(member.is_recorded_as(&own()), is_recorded, "{stored:?}");
+        }
+    }
 
     #[test]
     fn members_are_found_by_name_and_by_id() {
         let context = |name: &str| encode_context(name, &format!("{name}:1"), &format!("{name}:2"));
         let membership = Membership::bootstrap([(7, context("a")), (9, context("b"))]).unwrap();
-        let directory = Directory::default();
+        let directory = Directory::new(own());
         directory.set(&membership);
         let members = directory.now();
         assert_eq!(members.find("b").unwrap().id, 9);

@@ -244,6 +244,10 @@ struct Addresses {
 }
 
 impl Addresses {
+    fn announcement(&self, id: RaftId, name: &str) -> AddControllerRequest {
+        AddControllerRequest { id, name: name.into(), api_address: self.api.clone(), peer_address: self.peer.clone() }
+    }
+
     fn of(config: &Config, listeners: &Listeners) -> Result<Self, RunError> {
         let bound = |socket: &TcpListener, port, address| {
             socket.local_addr().map_err(|source| RunError::Listen { port, address, source })
@@ -371,7 +375,7 @@ fn consensus_config(config: &Config) -> drydock_consensus::Config {
 /// Refuses the disk of a member that the others know by another name.
 fn check_name(directory: &Directory, id: RaftId, config: &Config) -> Result<(), RunError> {
     match directory.now().by_id.get(&id) {
-        Some(own) if !["", &config.name].contains(&&*own.name) => {
+        Some(own) if own.name != config.name => {
             let (path, found, expected) = (config.data_dir.clone(), own.name.clone(), config.name.clone());
             Err(RunError::ForeignName { path, found, expected })
         }
@@ -383,7 +387,8 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
     let addresses = Addresses::of(config, listeners)?;
     let (identity, start) = first_or_again(config, &addresses).await?;
     let founds = matches!(start, Start::Bootstrap(_));
-    let (directory, metrics, store) = (Directory::default(), Metrics::new(), store_of(config.log_store));
+    let member = addresses.announcement(identity.raft_id, &config.name);
+    let (directory, metrics, store) = (Directory::new(member.clone()), Metrics::new(), store_of(config.log_store));
     let links = Links::new(directory.clone(), config.one_machine, tokio::runtime::Handle::current());
     let (view, events) = (View::new(empty_state(), 0), EventRing::new(0));
     let (leaderships, dirty, audit) = (Leaderships::new(), DirtyFeed::default(), Audit::start(&config.data_dir));
@@ -446,8 +451,7 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
         leader: Opaque::new(arc_swap::ArcSwapOption::empty()),
     });
     forwarded.begin(Arc::clone(&core));
-    let (name, doors) = (config.name.clone(), joining::doors(config, !directory.now().by_id.is_empty()));
-    let member = AddControllerRequest { id: core.me, name, api_address: addresses.api, peer_address: addresses.peer };
+    let doors = joining::doors(config, !directory.now().by_id.is_empty());
     let peer_service = PeerService { links, directory, handle, forwarded, stop: CancellationToken::new() };
     Ok(Running { core, node, peer_service, founds, announcement: (doors, member), vigil, fatal })
 }
