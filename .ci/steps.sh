@@ -62,9 +62,11 @@ record_tests() {
             sub(/.*\//, "", program)
         }
         /skips what it can.t do here/ { print >>(scratch "/incomplete") }
-        /^---- .* stdout ----$/ { lines_left = 25 }
-        /^failures:$/ { lines_left = 0 }
-        lines_left && NF { lines_left--; print substr($0, 1, 400) >>(scratch "/failures") }
+        /^---- .* stdout ----$/ { in_failure = 1; lines_left = 25 }
+        /^failures:$/ { in_failure = 0; lines_left = 0 }
+        # The error that a test returns follows the logs of its processes, which must not crowd it out.
+        in_failure && /^Error: |panicked at / { lines_left = 25 }
+        lines_left && NF && $2 != "INFO" { lines_left--; print substr($0, 1, 400) >>(scratch "/failures") }
         /^test result: / {
             passed += $4; failed += $6; skipped += $8
             printf "%6.0f s  %s\n", $NF, program >>(scratch "/programs")
@@ -82,8 +84,8 @@ report() {
         sort -rn "$scratch/programs" | sed -n 1,8p
     fi
     if [ -e "$scratch/failures" ]; then
-        printf '\nThe failed tests began their output with:\n'
-        sed -n 1,100p "$scratch/failures"
+        printf '\nFrom the output of the failed tests:\n'
+        sed -n 1,150p "$scratch/failures"
     fi
     printf '\n%8s %10s  %s\n' elapsed processor step
     awk -v elapsed="$SECONDS" -v budget="$budget_minutes" -v full="$full" '
