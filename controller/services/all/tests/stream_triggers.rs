@@ -82,6 +82,25 @@ fn a_new_leader_continues_at_the_checkpoint() {
 }
 
 #[test]
+fn a_problem_is_reported_once_when_a_record_waits_and_passes_no_record() {
+    let (mut world, uuid) = mapped("a", json!({}));
+    let report = |world: &World| {
+        let trigger = Trigger::find(&world.state, &world.scope, &uuid).unwrap();
+        trigger.report_problem(&world.state, &world.scope, "Denied")
+    };
+    drain(&mut world, &uuid);
+    assert_eq!(report(&world), None);
+
+    put(&mut world, "b");
+    let checkpoint = report(&world).unwrap();
+    world.apply(Command::Call(checkpoint.to_call()));
+    let mapping = done(&mut world, "lambda:GetEventSourceMapping", json!({ "UUID": uuid }));
+    assert_eq!(mapping["LastProcessingResult"], "PROBLEM: Denied");
+    assert_eq!(report(&world), None);
+    assert_eq!(drain(&mut world, &uuid), ["b"]);
+}
+
+#[test]
 fn only_a_batch_with_room_waits_for_its_window() {
     let (world, uuid) = &mut mapped("ab", json!({ "BatchSize": 2, "MaximumBatchingWindowInSeconds": 30 }));
     let start = world.now;

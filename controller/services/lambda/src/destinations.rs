@@ -59,7 +59,7 @@ fn local<'a>(scope: &Scope, arn: &'a str) -> Option<(&'a str, &'a str)> {
     (region == scope.region && account == scope.account).then_some((service, resource))
 }
 
-/// A bucket can be the destination of failures, but Drydock only stores that setting.
+/// A bucket can be the destination of failures. A stream's mapping writes to it; for asynchronous invocations, the setting is only stored.
 pub(crate) fn is_bucket(arn: &str) -> bool {
     arn.split(':').nth(2) == Some("s3")
 }

@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use drydock_kit::Query;
 use drydock_lambda::proto::lambda::InvocationRequest;
-use drydock_lambda::proto::state::{LambdaProgress, StreamCheckpoint};
 use drydock_lambda::streams::{Attempt, Batch, Plan, Retries, Trigger};
 use drydock_model::ids;
 use drydock_state::Command;
@@ -63,31 +62,14 @@ impl Poller {
         let Some(denial) = self.denial(trigger.mapping.event_source_arn(), trigger.mapping.function_arn()) else {
             return Some(Arc::new(trigger));
         };
+        let report = trigger.report_problem(&self.host.view().now().state, &self.caller.scope, &denial);
         // Another checkpoint could invalidate that of a batch under way.
         if busy.is_empty()
-            && let Some(checkpoint) = self.checkpoint_with_result(&trigger, format!("PROBLEM: {denial}"))
+            && let Some(checkpoint) = report
         {
             self.host.insist(&self.caller, &Command::Call(checkpoint.to_call())).await;
         }
         None
-    }
-
-    /// A checkpoint that passes no record. `None` if no record waits, or if the mapping already has this result.
-    fn checkpoint_with_result(&self, trigger: &Trigger, result: String) -> Option<StreamCheckpoint> {
-        let version = self.host.view().now();
-        let progress: LambdaProgress = version.state.document(&self.caller.scope, &self.key.name)?;
-        if progress.result == result {
-            return None;
-        }
-        let (shard, position) = trigger.unread(&version.state, &self.caller.scope).pop()?;
-        Some(StreamCheckpoint {
-            uuid: trigger.mapping.uuid().to_owned(),
-            shard: shard.number,
-            previous: progress.positions.get(&shard.number).copied(),
-            position,
-            result: Some(result),
-            failure: None,
-        })
     }
 
     /// The batches that can start, for the shards that have waited longest. Each says whether the function gets it.

@@ -79,6 +79,25 @@ impl Trigger {
         shards::unread(state, scope, &self.stream, &self.progress.positions)
     }
 
+    /// A checkpoint that passes no record, and makes a problem the mapping's `LastProcessingResult`. `None` if no record waits, or if
+    /// the mapping already shows this problem.
+    #[must_use]
+    pub fn report_problem(&self, state: &State, scope: &Scope, problem: &str) -> Option<StreamCheckpoint> {
+        let result = format!("PROBLEM: {problem}");
+        if self.progress.result == result {
+            return None;
+        }
+        let (shard, position) = self.unread(state, scope).pop()?;
+        Some(StreamCheckpoint {
+            uuid: self.mapping.uuid().to_owned(),
+            shard: shard.number,
+            previous: self.progress.positions.get(&shard.number).copied(),
+            position,
+            result: Some(result),
+            failure: None,
+        })
+    }
+
     fn is_too_old(&self, arrived_at: Millis, now: Millis) -> bool {
         Millis::try_from(self.mapping.maximum_record_age_in_seconds()).is_ok_and(|age| arrived_at + age * 1_000 < now)
     }
