@@ -3,12 +3,16 @@
 
 mod filters;
 mod firehose;
+mod firehose_api;
+mod firehose_formats;
 mod log_groups;
+mod neighbours;
+mod subscriptions;
 
 fn gunzip(bytes: &[u8]) -> String {
     std::io::read_to_string(flate2::read::GzDecoder::new(bytes)).unwrap()
 }
 
 fn world() -> drydock_world::World {
-    drydock_world::World::with(&[&drydock_logs::SERVICE])
+    drydock_world::World::with(&[&drydock_logs::SERVICE, &neighbours::SERVICE])
 }

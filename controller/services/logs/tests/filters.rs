@@ -9,23 +9,23 @@ use drydock_model::ids;
 use drydock_proto::agent::{LogAnswer, LogEvent};
 use drydock_state::Command;
 use drydock_state::command::LogChange;
-use drydock_world::{World, done, scope, text};
+use drydock_world::{World, ask, done, refused, scope, text};
 use serde_json::{Value, from_value, json};
 
-fn with_group() -> World {
+pub(crate) fn with_group() -> World {
     let mut world = crate::world();
     world.apply(Command::Logs(LogChange::CreateGroup(from_value(json!({ "logGroupName": "app" })).unwrap())));
     world
 }
 
-fn put_metric_filter(world: &mut World, pattern: &str, mut metric: Value) {
+pub(crate) fn put_metric_filter(world: &mut World, pattern: &str, mut metric: Value) {
     metric["metricName"] = "m".into();
     metric["metricNamespace"] = "App".into();
     let filter = json!({ "logGroupName": "app", "filterName": "f", "filterPattern": pattern, "metricTransformations": [metric] });
     done(world, "logs:PutMetricFilter", filter);
 }
 
-fn event(world: &World, stream: &str, message: &str) -> LogEvent {
+pub(crate) fn event(world: &World, stream: &str, message: &str) -> LogEvent {
     LogEvent {
         stream: stream.into(),
         timestamp: world.now,
@@ -118,4 +118,72 @@ fn status_names_an_agent_that_is_too_old_but_not_one_that_is_away() {
     let problems = drydock_logs::SERVICE.integration.unwrap().problems(&query);
     assert_eq!(problems.len(), 1);
     assert!(problems[0].message.contains("container instance abc"));
+}
+
+#[test]
+fn an_event_counts_at_its_own_time_from_two_weeks_ago_to_two_hours_ahead() {
+    const NOW: u64 = 2_000_000;
+    const OLDEST: u64 = NOW - 14 * 86_400;
+    let world = &mut with_group();
+    put_metric_filter(world, "ERROR", json!({ "metricValue": "1" }));
+    let filters = MetricFilters::find(&world.state, &Reader::all(&world.state)[0]);
+    assert_eq!(filters.patterns(), ["ERROR"]);
+    assert_eq!(filters.since(), Some(world.now));
+    for (second, expected) in [
+        (OLDEST - 1, None),
+        (OLDEST + 120, Some(OLDEST + 120)),
+        (NOW - 6, Some(NOW - 6)),
+        // An alarm may have just evaluated this event's period.
+        (NOW - 4, Some(NOW)),
+        (NOW + 7_199, Some(NOW + 7_199)),
+        (NOW + 7_201, None),
+    ] {
+        let events = vec![LogEvent { timestamp: second * 1_000, ..event(world, "a", "ERROR") }];
+        let requests = filters.publish(&LogAnswer { events, ..LogAnswer::default() }, NOW * 1_000);
+        let request = requests.first().map(|(_, request)| request.parse::<Value>().unwrap());
+        assert_eq!(request.map(|request| request["MetricData"][0]["Timestamp"].as_u64().unwrap()), expected);
+    }
+}
+
+#[test]
+fn a_metric_has_a_number_and_either_a_default_or_up_to_three_dimensions() {
+    let world = &mut with_group();
+    for (metric, findings) in [
+        (json!({ "metricValue": "many" }), 1),
+        (json!({ "metricValue": "1", "defaultValue": 0 }), 0),
+        (json!({ "metricValue": "1", "defaultValue": 0, "dimensions": { "A": "$.a" } }), 1),
+        (json!({ "metricValue": "1", "dimensions": { "A": "$.a", "B": "$.b", "C": "$.c" } }), 0),
+        (json!({ "metricValue": "1", "dimensions": { "A": "$.a", "B": "$.b", "C": "$.c", "D": "$.d" } }), 1),
+    ] {
+        put_metric_filter(world, "{ $.a = * }", metric.clone());
+        assert_eq!(restrictions::standing(&Query::new(&world.state, &scope())).len(), findings, "{metric}");
+    }
+    done(world, "logs:DeleteMetricFilter", json!({ "logGroupName": "app", "filterName": "f" }));
+    assert_eq!(restrictions::standing(&Query::new(&world.state, &scope())), []);
+    assert_eq!(Reader::all(&world.state), []);
+}
+
+#[test]
+fn a_second_transformation_is_refused_and_quoted() {
+    let metric = json!({ "metricName": "m", "metricNamespace": "App", "metricValue": "1" });
+    let filter = json!({
+        "logGroupName": "app", "filterName": "f", "filterPattern": "", "metricTransformations": [metric, metric],
+    });
+    let refusal = ask(&mut with_group(), "logs:PutMetricFilter", &filter).unwrap_err();
+    assert!(refusal.starts_with("InvalidParameterException"), "{refusal}");
+    assert!(refusal.contains("metricName=m, metricNamespace=App"), "{refusal}");
+}
+
+#[test]
+fn a_pattern_is_tested_on_up_to_fifty_messages() {
+    let world = &mut crate::world();
+    let request = |messages: &[&str]| json!({ "filterPattern": "[verb, status = 5*]", "logEventMessages": messages });
+    let response = done(world, "logs:TestMetricFilter", request(&["GET 200", "PUT 503"]));
+    let values = json!({ "$verb": "PUT", "$status": "503" });
+    assert_eq!(
+        response["matches"],
+        json!([{ "eventNumber": 2, "eventMessage": "PUT 503", "extractedValues": values }])
+    );
+    done(world, "logs:TestMetricFilter", request(&["a"; 50]));
+    refused(world, "logs:TestMetricFilter", request(&["a"; 51]), "InvalidParameterException");
 }

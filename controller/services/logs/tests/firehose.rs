@@ -9,19 +9,19 @@ use drydock_state::Command;
 use drydock_world::{World, ask, done, refused, scope, text};
 use serde_json::{Value, json};
 
-const ROLE: &str = "arn:aws:iam::000000000000:role/firehose";
+pub(crate) const ROLE: &str = "arn:aws:iam::000000000000:role/firehose";
 
-fn bucket(mut settings: Value) -> Value {
+pub(crate) fn bucket(mut settings: Value) -> Value {
     settings["RoleARN"] = ROLE.into();
     settings["BucketARN"] = "arn:aws:s3:::archive".into();
     settings
 }
 
-fn record(data: &[u8]) -> Value {
+pub(crate) fn record(data: &[u8]) -> Value {
     json!({ "DeliveryStreamName": "s", "Record": { "Data": STANDARD.encode(data) } })
 }
 
-fn stream(kind: &str, destination: Value, records: &[&str]) -> World {
+pub(crate) fn stream(kind: &str, destination: Value, records: &[&str]) -> World {
     let mut world = crate::world();
     let field = format!("{kind}DestinationConfiguration");
     done(&mut world, "firehose:CreateDeliveryStream", json!({ "DeliveryStreamName": "s", field: destination }));
@@ -31,24 +31,24 @@ fn stream(kind: &str, destination: Value, records: &[&str]) -> World {
     world
 }
 
-fn processor(kind: &str, name: &str, value: &str) -> Value {
+pub(crate) fn processor(kind: &str, name: &str, value: &str) -> Value {
     json!({ "Enabled": true, "Processors": [{ "Type": kind, "Parameters": [{ "ParameterName": name, "ParameterValue": value }] }] })
 }
 
-fn take(world: &World, earlier: Option<&Batch>) -> (Plan, Batch) {
+pub(crate) fn take(world: &World, earlier: Option<&Batch>) -> (Plan, Batch) {
     let plan = Plan::find(&world.state, &scope(), "s").unwrap().unwrap();
     let progress = progress(&world.state, &scope(), "s").unwrap();
     let batch = Batch::take(&world.state, &scope(), &plan, &progress, earlier.map(|batch| &batch.reached.positions));
     (plan, batch)
 }
 
-fn seconds_until_due(world: &World) -> Option<u64> {
+pub(crate) fn seconds_until_due(world: &World) -> Option<u64> {
     let due = due_at(&world.state, &scope(), &progress(&world.state, &scope(), "s").unwrap())?;
     Some(due.saturating_sub(world.now).div_ceil(1_000))
 }
 
 /// The prefix and the text of each object. Failed records are shown by their codes.
-fn objects(plan: &Plan, batch: &mut Batch) -> Vec<String> {
+pub(crate) fn objects(plan: &Plan, batch: &mut Batch) -> Vec<String> {
     let shown = batch.objects(plan, 0).into_iter().map(|object| {
         let body = String::from_utf8(object.body).unwrap();
         let code = |line: &str| line.parse::<Value>().ok()?["errorCode"].as_str().map(str::to_owned);
