@@ -1,4 +1,7 @@
 //! Every algorithm accepts its own results, and refuses changed inputs.
+#![allow(clippy::unwrap_used, reason = "tests")]
+
+mod openssl;
 
 use drydock_crypto as crypto;
 use drydock_crypto::Error;
@@ -56,4 +59,20 @@ fn both_sides_agree_on_a_secret() {
     let secret = |key: &[u8], peer: &[u8]| crypto::agree(spec, key, &crypto::public_key(spec, peer).unwrap()).unwrap();
     assert_eq!(secret(&first, &second), secret(&second, &first));
     assert_eq!(crypto::agree(spec, &first, b"no key"), Err(Error::Invalid));
+}
+
+#[test]
+fn a_secret_key_has_the_length_of_its_spec() {
+    for (spec, min, max) in [
+        ("SYMMETRIC_DEFAULT", 32, 32),
+        ("HMAC_224", 28, 128),
+        ("HMAC_256", 32, 128),
+        ("HMAC_384", 48, 128),
+        ("HMAC_512", 64, 128),
+    ] {
+        assert_eq!(crypto::generate(spec).unwrap().len(), min);
+        for (length, is_valid) in [(min - 1, false), (min, true), (max, true), (max + 1, false)] {
+            assert_eq!(crypto::check(spec, &vec![1; length]).is_ok(), is_valid, "{spec} {length}");
+        }
+    }
 }

@@ -419,9 +419,11 @@ impl Planner<'_> {
         let spec = self.request.key_spec.clone();
         specs::check_supported(&spec)?;
         let algorithm = self.algorithm().to_owned();
+        // Without AES, the material must fit into one block of the wrapping key.
+        let is_too_long = key.ring.spec.starts_with("RSA_") || (key.ring.spec == "ECC_NIST_P521" && spec == "RSA_2048");
         let fits = match algorithm.starts_with("RSA_AES_KEY_WRAP_") {
             true => specs::is_asymmetric(&key.ring.spec),
-            false => algorithm.starts_with("RSAES_OAEP_") && !key.ring.spec.starts_with("RSA_"),
+            false => algorithm.starts_with("RSAES_OAEP_") && !is_too_long,
         };
         if !fits {
             return Err(invalid(format!(

@@ -1,12 +1,21 @@
 //! Keys' states, material and deadlines. The cryptography itself is tested in `drydock-crypto` and with real processes.
+#![allow(clippy::unwrap_used, reason = "tests")]
+
+mod imports;
+mod keys;
+mod plans;
 
 use drydock_kit::Query;
 use drydock_kit::table::rows::set;
 use drydock_kms::uses::{self, Use, Work};
-use drydock_world::{World, ask_as_controller, done, refused};
+use drydock_world::{World, ask, ask_as_controller, done, refused};
 use serde_json::{Value, json};
 
 const DAY_MS: u64 = 86_400_000;
+const OK: &str = "OK";
+const INVALID: &str = "ValidationException";
+const INVALID_STATE: &str = "KMSInvalidStateException";
+const UNSUPPORTED: &str = "UnsupportedOperationException";
 
 /// A world with one key, and a request that names the key.
 fn world_with(settings: Value) -> (World, Value) {
@@ -15,8 +24,33 @@ fn world_with(settings: Value) -> (World, Value) {
     (world, json!({ "KeyId": created["KeyMetadata"]["KeyId"] }))
 }
 
+/// A request with further fields.
+fn with(request: &Value, fields: Value) -> Value {
+    set(request.clone()).into_iter().chain(set(fields)).collect()
+}
+
+/// The exception of a result, or [`OK`].
+fn verdict(result: Result<Value, String>) -> String {
+    result.map_or_else(|refusal| refusal.split(':').next().unwrap().to_owned(), |_| OK.to_owned())
+}
+
+#[track_caller]
+fn check(world: &mut World, operation: &str, request: &Value, expected: &str) {
+    assert_eq!(verdict(ask(world, operation, request)), expected, "{operation} {request}");
+}
+
+fn metadata(world: &mut World, key: &Value) -> Value {
+    done(world, "kms:DescribeKey", key.clone())["KeyMetadata"].take()
+}
+
+/// One field of each of a key's materials.
+fn materials(world: &mut World, key: &Value, field: &str) -> Vec<Value> {
+    let response = done(world, "kms:ListKeyRotations", with(key, json!({ "IncludeKeyMaterial": "ALL_KEY_MATERIAL" })));
+    response["Rotations"].as_array().unwrap().iter().map(|material| material[field].clone()).collect()
+}
+
 fn state(world: &mut World, key: &Value) -> Value {
-    done(world, "kms:DescribeKey", key.clone())["KeyMetadata"]["KeyState"].take()
+    metadata(world, key)["KeyState"].take()
 }
 
 fn wait(world: &mut World, days: u64) {
