@@ -1,5 +1,10 @@
 //! Executions of pipelines. After every step, a new leader starts from a snapshot, and the old leader's entry arrives again.
 
+mod cloudformation;
+mod executions;
+mod files;
+mod providers;
+
 use drydock_kit::proto::recorded::WriteResourceRequest;
 use drydock_kit::resources::{items, text};
 use drydock_kit::{SCHEMA_KEPT_DATA, SCHEMA_STRICTER};
@@ -99,6 +104,29 @@ impl Site {
 
     fn waiting_names(&mut self) -> Vec<String> {
         self.waiting().iter().map(|action| text(&action["actionName"])).collect()
+    }
+
+    /// Replaces the pipeline with one whose only action after the source has this provider.
+    fn run(&mut self, category: &str, provider: &str, configuration: Value) {
+        let mut step = action("Step", category, provider, configuration);
+        step["inputArtifacts"] = json!([{ "name": "source" }]);
+        step["outputArtifacts"] = json!([{ "name": "result" }]);
+        step["namespace"] = "Step".into();
+        self.call("DeletePipeline", json!({})).unwrap();
+        self.call("CreatePipeline", pipeline("QUEUED", &[step])).unwrap();
+    }
+
+    fn newest_action(&mut self) -> Value {
+        self.call("ListActionExecutions", json!({})).unwrap()["actionExecutionDetails"][0].take()
+    }
+
+    /// Asserts the newest action's error code and a part of its message.
+    #[track_caller]
+    fn assert_failure(&mut self, code: &str, part: &str) {
+        let action = self.newest_action();
+        let error = &action["output"]["executionResult"]["errorDetails"];
+        assert_eq!(error["code"], code, "{action}");
+        assert!(text(&error["message"]).contains(part), "{error}");
     }
 
     /// Decides the oldest approval.

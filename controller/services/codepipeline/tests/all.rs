@@ -1,4 +1,6 @@
-//! CodePipeline's versions and webhooks. Executions need other services, so `drydock-services` tests them.
+//! CodePipeline's versions and webhooks. Actions need other services, so `drydock-services` tests them.
+
+mod starts;
 
 use drydock_world::{World, done, refused};
 use serde_json::json;
