@@ -1,6 +1,6 @@
-//! Resources that are only remembered: made, read back exactly, changed and deleted, as their tables say.
+//! Resources that tables declare: made, read back exactly, changed and deleted.
 
-use drydock_world::{ask, done, refused};
+use drydock_world::{World, ask, done, refused, text};
 use serde_json::{Value, json};
 
 #[test]
@@ -322,4 +322,79 @@ fn a_read_with_very_long_lists_is_refused() {
     let names = |count: usize| json!({ "AlarmNames": vec!["busy"; count] });
     done(w, "cloudwatch:DescribeAlarms", names(1_000));
     refused(w, "cloudwatch:DescribeAlarms", names(1_001), "InvalidParameterValueException");
+}
+
+/// Runs CreateStack or UpdateStack with the DynamoDB table `orders`, and returns the table's description.
+fn deploy_table(world: &mut World, operation: &str, type_name: &str, mut properties: Value) -> Value {
+    properties["TableName"] = json!("orders");
+    properties["KeySchema"] = json!([{ "AttributeName": "id", "KeyType": "HASH" }]);
+    properties["AttributeDefinitions"] = json!([{ "AttributeName": "id", "AttributeType": "S" }]);
+    let template = json!({ "Resources": { "Orders": { "Type": type_name, "Properties": properties } } });
+    let request = json!({ "StackName": "shop", "TemplateBody": template.to_string() });
+    world.prepare = crate::stacks::propose;
+    done(world, &format!("cloudformation:{operation}"), request);
+    for _ in 0..20 {
+        world.now += 10_000;
+        world.run_timers();
+    }
+    let events = done(world, "cloudformation:DescribeStackEvents", json!({ "StackName": "shop" }));
+    let status = text(&events, "/StackEvents/0/ResourceStatus");
+    assert!(["CREATE_COMPLETE", "UPDATE_COMPLETE"].contains(&status.as_str()), "{events:#}");
+    done(world, "dynamodb:DescribeTable", json!({ "TableName": "orders" }))["Table"].take()
+}
+
+#[test]
+fn a_stack_adds_changes_and_removes_the_features_of_a_table() {
+    let world = &mut crate::world();
+    let plain = json!({ "BillingMode": "PAY_PER_REQUEST" });
+    deploy_table(world, "CreateStack", "AWS::DynamoDB::Table", plain.clone());
+    let statuses = |world: &mut World| {
+        let reads = [
+            ("dynamodb:DescribeTimeToLive", "/TimeToLiveDescription/TimeToLiveStatus"),
+            ("dynamodb:DescribeContributorInsights", "/ContributorInsightsStatus"),
+            ("dynamodb:DescribeKinesisStreamingDestination", "/KinesisDataStreamDestinations/0/DestinationStatus"),
+        ];
+        reads.map(|(operation, pointer)| text(&done(world, operation, json!({ "TableName": "orders" })), pointer))
+    };
+    done(world, "kinesis:CreateStream", json!({ "StreamName": "changes", "ShardCount": 1 }));
+    for view in ["NEW_IMAGE", "OLD_IMAGE"] {
+        let properties = json!({
+            "BillingMode": "PAY_PER_REQUEST",
+            "StreamSpecification": { "StreamViewType": view },
+            "SSESpecification": { "SSEEnabled": true },
+            "TimeToLiveSpecification": { "AttributeName": "until", "Enabled": true },
+            "ContributorInsightsSpecification": { "Enabled": true },
+            "KinesisStreamSpecification": { "StreamArn": crate::callers::arn("kinesis", "stream/changes") },
+            "GlobalSecondaryIndexes": [{
+                "IndexName": "by-id", "KeySchema": [{ "AttributeName": "id", "KeyType": "HASH" }],
+                "Projection": { "ProjectionType": "ALL" },
+            }],
+        });
+        let table = deploy_table(world, "UpdateStack", "AWS::DynamoDB::Table", properties);
+        assert_eq!(table["StreamSpecification"]["StreamViewType"], view);
+        assert_eq!(table["GlobalSecondaryIndexes"][0]["IndexName"], "by-id", "{table}");
+        assert_eq!(table["SSEDescription"]["Status"], "ENABLED");
+        assert_eq!(statuses(world), ["ENABLED", "ENABLED", "ACTIVE"]);
+    }
+    let table = deploy_table(world, "UpdateStack", "AWS::DynamoDB::Table", plain);
+    for field in ["StreamSpecification", "GlobalSecondaryIndexes", "SSEDescription"] {
+        assert_eq!(table.get(field), None, "{field}");
+    }
+    assert_eq!(statuses(world), ["DISABLED"; 3]);
+}
+
+#[test]
+fn a_global_table_has_the_capacity_of_the_replica_in_the_region_of_its_stack() {
+    let replicas = [("us-east-1", 9), ("eu-west-1", 3)].map(|(region, units)| {
+        json!({ "Region": region, "ReadProvisionedThroughputSettings": { "ReadCapacityUnits": units } })
+    });
+    let scaling = json!({
+        "MinCapacity": 2, "MaxCapacity": 8, "TargetTrackingScalingPolicyConfiguration": { "TargetValue": 70 },
+    });
+    let properties = json!({
+        "Replicas": replicas, "WriteProvisionedThroughputSettings": { "WriteCapacityAutoScalingSettings": scaling },
+    });
+    let table = deploy_table(&mut crate::world(), "CreateStack", "AWS::DynamoDB::GlobalTable", properties);
+    assert_eq!(table["ProvisionedThroughput"]["ReadCapacityUnits"], 3);
+    assert_eq!(table["ProvisionedThroughput"]["WriteCapacityUnits"], 2);
 }

@@ -2,12 +2,13 @@
 
 use drydock_kit::{SCHEMA_KEPT_DATA, SCHEMA_STRICTER};
 use drydock_state::command::SCHEMA_CALLS;
+use drydock_storage::dynamodb::commit::{Commit, TableCommit, token_digest};
 use drydock_storage::dynamodb::definition::Definition;
-use drydock_storage::dynamodb::{access, store};
+use drydock_storage::dynamodb::{access, adoption, store};
 use drydock_world::{World, ask_as_controller, done, refused};
 use serde_json::{Value, json};
 
-fn create(world: &mut World) -> Definition {
+pub(crate) fn create(world: &mut World) -> Definition {
     let request = json!({
         "TableName": "jobs", "BillingMode": "PAY_PER_REQUEST", "KeySchema": [{ "AttributeName": "id", "KeyType": "HASH" }],
         "AttributeDefinitions": [{ "AttributeName": "id", "AttributeType": "N" }],
@@ -17,12 +18,12 @@ fn create(world: &mut World) -> Definition {
     Definition::find(&world.state, &world.scope, "jobs").unwrap()
 }
 
-fn job(id: u32, until: u64) -> Value {
+pub(crate) fn job(id: u32, until: u64) -> Value {
     json!({ "id": { "N": id.to_string() }, "until": { "N": until.to_string() } })
 }
 
 /// Stores items on the condition that none of them exists.
-fn insert(world: &mut World, table: &Definition, items: &[Value]) -> Result<Value, String> {
+pub(crate) fn insert(world: &mut World, table: &Definition, items: &[Value]) -> Result<Value, String> {
     let writes: Vec<_> =
         items.iter().map(|item| (table.layout.key_of(item).unwrap(), store::Encoded::new(item.clone()))).collect();
     let read: Value = writes.iter().map(|(key, _)| (key.clone(), Value::Null)).collect();
@@ -164,4 +165,94 @@ fn each_part_of_a_request_needs_its_own_permission() {
         };
         assert_eq!(access::of(operation, &request).iter().map(shown).collect::<Vec<_>>().join(", "), expected);
     }
+}
+
+#[test]
+fn the_engine_gets_requests_about_items_with_only_their_tables_renamed() {
+    assert_eq!(["Query", "PutItem", "CreateTable", "Unknown"].map(access::is_about_items), [true, true, false, false]);
+    let request_for = |table: &str| {
+        json!({
+            "RequestItems": { table: [] }, "Statements": [{ "Statement": format!("SELECT a FROM \"{table}\"") }],
+            "TransactItems": [{ "Put": { "TableName": table, "Item": { "TableName": "a" } } }],
+        })
+    };
+    let mut request = request_for("a");
+    access::rename_tables(&mut request, &str::to_uppercase);
+    assert_eq!(request, request_for("A"));
+    let accesses = access::of("BatchWriteItem", &request);
+    assert_eq!(Vec::from_iter(accesses.iter().map(access::Access::is_select)), [false, false, true]);
+    assert_eq!(accesses[1].keys, Some(vec![&json!({ "TableName": "a" })]));
+}
+
+#[test]
+fn an_item_expires_as_soon_as_its_second_has_passed_unless_that_was_five_years_ago() {
+    const YEAR: u64 = 365 * 86_400;
+    let world = &mut crate::world();
+    world.now = 50 * YEAR * 1_000;
+    let table = create(world);
+    set_ttl(world, true);
+    insert(world, &table, &[job(1, 50 * YEAR), job(2, 45 * YEAR + 1), job(3, 44 * YEAR)]).unwrap();
+    assert_eq!([0, 1].map(|seconds| count_after(world, &table, seconds)), [2, 1]);
+}
+
+#[test]
+fn the_size_of_a_table_counts_each_type_by_the_rules_of_aws() {
+    for (value, bytes) in [
+        (json!({ "S": "née" }), 4),
+        (json!({ "N": "0012.34500" }), 4),
+        (json!({ "B": "AAAAAAAAAA==" }), 7),
+        (json!({ "BOOL": true }), 1),
+        (json!({ "SS": ["ab", "cde"] }), 5),
+        (json!({ "L": [{ "S": "abc" }, { "NULL": true }] }), 9),
+        (json!({ "M": { "a": { "S": "bc" }, "d": { "L": [] } } }), 12),
+    ] {
+        let world = &mut crate::world();
+        let table = create(world);
+        insert(world, &table, &[json!({ "id": { "N": "1" }, "v": value })]).unwrap();
+        let description = done(world, "dynamodb:DescribeTable", json!({ "TableName": "jobs" }));
+        // The key and the two names take five bytes.
+        assert_eq!(description["Table"]["TableSizeBytes"], 5 + bytes, "{value}");
+        assert_eq!(description["Table"]["ItemCount"], 1);
+    }
+}
+
+#[test]
+fn a_commit_that_has_read_a_whole_table_is_outdated_by_any_write() {
+    let world = &mut crate::world();
+    let table = create(world);
+    let scan = TableCommit { id: table.table_id.clone(), version: Some(0), ..TableCommit::default() };
+    let commit = Commit { tables: [("jobs".to_owned(), scan)].into(), ..Commit::default() };
+    assert!(!commit.has_effect());
+    assert!(commit.is_current(&world.state, &world.scope, world.now));
+    insert(world, &table, &[job(1, 0)]).unwrap();
+    assert!(!commit.is_current(&world.state, &world.scope, world.now));
+}
+
+#[test]
+fn the_token_of_a_transaction_is_taken_for_ten_minutes() {
+    let world = &mut crate::world();
+    let transact = |world: &mut World, token: &str| {
+        let commit = Commit { token: Some((token.to_owned(), "digest".to_owned())), ..Commit::default() };
+        assert!(commit.has_effect());
+        ask_as_controller(world, "dynamodb:CommitItems", &json!(commit))
+    };
+    transact(world, "first").unwrap();
+    world.now += 599_999;
+    transact(world, "second").unwrap();
+    assert_eq!(token_digest(&world.state, &world.scope, "first", world.now).unwrap(), "digest");
+    crate::assert_refusal(transact(world, "first"), "TransactionConflict");
+    world.now += 1;
+    transact(world, "first").unwrap();
+}
+
+#[test]
+fn an_empty_table_of_a_release_takes_no_commit_before_its_stream_has_begun() {
+    let world = &mut crate::world().at_schema(SCHEMA_STRICTER);
+    let table = create(world);
+    assert_eq!(world.run_timers(), 0);
+    world.schema = SCHEMA_KEPT_DATA;
+    assert!(adoption::is_needed(&world.state, &world.scope, &table));
+    crate::assert_refusal(insert(world, &table, &[job(1, 0)]), "TransactionConflict");
+    world.run_timers();
+    insert(world, &table, &[job(1, 0)]).unwrap();
 }

@@ -4,12 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use drydock_kit::{Query, SCHEMA_KEPT_DATA, SCHEMA_STRICTER, blobs, restrictions};
 use drydock_model::ids;
+use drydock_storage::buckets::is_version_id;
 use drydock_world::{World, ask_as_controller};
 use serde_json::{Value, json};
 
 const DAY_MS: u64 = 24 * 3_600_000;
 
-fn s3(world: &mut World, operation: &str, mut request: Value) -> Result<Value, String> {
+pub(crate) fn s3(world: &mut World, operation: &str, mut request: Value) -> Result<Value, String> {
     request["Bucket"] = json!("shop");
     ask_as_controller(world, &format!("s3:{operation}"), &request)
 }
@@ -18,7 +19,7 @@ fn exception(result: Result<Value, String>) -> String {
     result.unwrap_err().split(':').next().unwrap().to_owned()
 }
 
-fn set_versioning(world: &mut World, status: &str) {
+pub(crate) fn set_versioning(world: &mut World, status: &str) {
     s3(world, "PutBucketVersioning", json!({ "VersioningConfiguration": { "Status": status } })).unwrap();
 }
 
@@ -247,4 +248,92 @@ fn writes_that_only_aws_refuses_succeed_and_are_recorded() {
         let records = restrictions::standing(&Query::new(&world.state, &world.scope));
         assert!(records.iter().any(|record| record.exception == expected), "{expected}: {records:?}");
     }
+}
+
+#[test]
+fn only_null_and_issued_ids_are_version_ids() {
+    let id = put(&mut versioned_bucket(SCHEMA_KEPT_DATA), "report", "first");
+    assert_eq!([id.as_str(), "null", "", &"0".repeat(32)].map(is_version_id), [true, true, false, false]);
+}
+
+#[test]
+fn an_object_learns_its_earliest_expiry_among_the_rules_that_select_it() {
+    let world = &mut versioned_bucket(SCHEMA_KEPT_DATA);
+    let filter = json!({
+        "Prefix": "logs", "ObjectSizeGreaterThan": 10, "ObjectSizeLessThan": 12, "Tags": [{ "Key": "a", "Value": "b" }],
+    });
+    let rules = json!([
+        { "ID": "all", "Status": "Enabled", "Filter": {}, "Expiration": { "Date": 30 * 86_400 } },
+        { "ID": "some", "Status": "Enabled", "Filter": { "And": filter }, "Expiration": { "Days": 2 } },
+    ]);
+    s3(world, "PutBucketLifecycleConfiguration", json!({ "LifecycleConfiguration": { "Rules": rules } })).unwrap();
+    world.now = 5 * DAY_MS + 1;
+    for (key, size, tags, rule, day) in [
+        ("logs", 11, "a=b", "some", 8),
+        ("logs", 10, "a=b", "all", 30),
+        ("logs", 12, "a=b", "all", 30),
+        ("logs", 11, "a=c", "all", 30),
+        ("data", 11, "a=b", "all", 30),
+    ] {
+        let request = json!({ "Key": key, "Tagging": tags, "Blobs": [{ "digest": "d", "size": size }] });
+        let response = s3(world, "PutObject", request).unwrap();
+        assert_eq!(response["Expiry"], json!({ "Rule": rule, "Time": day * 86_400 }), "{key} {size} {tags}");
+    }
+}
+
+#[test]
+fn a_retention_can_only_be_extended_and_ends_at_its_date() {
+    let world = &mut versioned_bucket(SCHEMA_KEPT_DATA);
+    lock_bucket(world, "COMPLIANCE", 1);
+    let version = json!({ "Key": "ledger", "VersionId": put(world, "ledger", "final") });
+    let now = world.now / 1_000;
+    let end = now + 2 * 86_400;
+    let mut retain = |mode: &str, date: u64| {
+        let retention = json!({ "Mode": mode, "RetainUntilDate": date });
+        s3(world, "PutObjectRetention", json!({ "Key": "ledger", "Retention": retention }))
+    };
+    retain("COMPLIANCE", end).unwrap();
+    retain("COMPLIANCE", end).unwrap();
+    assert_eq!(exception(retain("COMPLIANCE", end - 1)), "AccessDenied");
+    assert_eq!(exception(retain("GOVERNANCE", end + 1)), "AccessDenied");
+    assert_eq!(exception(retain("COMPLIANCE", now)), "InvalidArgument");
+    world.now = end * 1_000 - 1;
+    assert_eq!(exception(s3(world, "DeleteObject", version.clone())), "AccessDenied");
+    world.now += 1;
+    s3(world, "DeleteObject", version).unwrap();
+}
+
+#[test]
+fn the_lock_of_an_upload_needs_a_mode_a_date_and_a_bucket_with_object_lock() {
+    let world = &mut versioned_bucket(SCHEMA_KEPT_DATA);
+    let upload = json!({
+        "Key": "ledger", "Blobs": [], "ObjectLockMode": "GOVERNANCE", "ObjectLockRetainUntilDate": 86_400.5,
+        "ObjectLockLegalHoldStatus": "ON",
+    });
+    assert_eq!(exception(s3(world, "PutObject", upload.clone())), "InvalidRequest");
+    lock_bucket(world, "COMPLIANCE", 9);
+    for field in ["ObjectLockMode", "ObjectLockRetainUntilDate"] {
+        let mut request = upload.clone();
+        request.as_object_mut().unwrap().remove(field);
+        assert_eq!(exception(s3(world, "PutObject", request)), "InvalidArgument");
+    }
+    s3(world, "PutObject", upload).unwrap();
+    let mut read = |operation: &str| s3(world, operation, json!({ "Key": "ledger" })).unwrap();
+    assert_eq!(read("GetObjectRetention")["Retention"], json!({ "Mode": "GOVERNANCE", "RetainUntilDate": 86_400.5 }));
+    assert_eq!(read("GetObjectLegalHold")["LegalHold"]["Status"], "ON");
+    assert_eq!(read("HeadObject")["ObjectLockMode"], "GOVERNANCE");
+}
+
+#[test]
+fn a_quiet_deletion_reports_only_its_failures() {
+    let world = &mut versioned_bucket(SCHEMA_KEPT_DATA);
+    put(world, "kept", "first");
+    let id = put(world, "gone", "second");
+    let objects = json!([
+        { "Key": "kept", "ETag": "other" }, { "Key": "kept", "VersionId": "invented" }, { "Key": "gone", "VersionId": id },
+    ]);
+    let response = s3(world, "DeleteObjects", json!({ "Delete": { "Objects": objects, "Quiet": true } })).unwrap();
+    assert_eq!(response["Deleted"].get(0), None);
+    assert_eq!([0, 1].map(|index| &response["Errors"][index]["Code"]), ["PreconditionFailed", "NoSuchVersion"]);
+    assert_eq!(stored_contents(world), ["first"]);
 }
