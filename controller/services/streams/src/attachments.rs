@@ -9,12 +9,14 @@ use drydock_kit::{Apply, AwsError, Document, Query, Scope, State, Tagged, refuse
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use crate::fields::page_size;
+use crate::fields::{in_range, page_size};
 use crate::proto::state::KinesisAttachments;
 use crate::{VALIDATION, invalid, not_found, streams};
 
 /// Bytes of a policy. A larger policy is refused.
 const POLICY_BYTES_MAX: usize = 20_480;
+/// The largest page of tags that a request may ask for, as on AWS.
+const TAG_PAGE_MAX: i64 = 50;
 
 impl Document for KinesisAttachments {
     const KIND: &'static str = "kinesis:attachments";
@@ -84,6 +86,9 @@ pub(crate) fn list_tags(records: &Records<'_>, request: &Members) -> Answered {
 
 pub(crate) fn list_stream_tags(records: &Records<'_>, request: &Members) -> Answered {
     let page: Fields = typed(request)?;
+    if let Some(limit) = page.limit {
+        in_range("limit", limit, 1..=TAG_PAGE_MAX)?;
+    }
     let size = page_size("limit", page.limit, TAGS_MAX)?;
     let (_, mut attachments) = find(records.state, records.scope, request)?;
     attachments.tags.retain(|key, _| Some(key) > page.exclusive_start_tag_key.as_ref());

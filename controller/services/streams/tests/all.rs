@@ -1,6 +1,10 @@
 //! Tests of Kinesis and of the shard log beneath it.
 #![allow(clippy::unwrap_used, clippy::needless_pass_by_value, reason = "tests")]
 
+mod limits;
+mod listing;
+mod resharding;
+
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use drydock_kit::resources::items;
@@ -10,10 +14,29 @@ use serde_json::{Value, json};
 
 const ARN: &str = "arn:aws:kinesis:eu-west-1:123456789012:stream/clicks";
 const HOUR_MS: u64 = 3_600_000;
+const INVALID: &str = "InvalidArgumentException";
+const LIMIT_EXCEEDED: &str = "LimitExceededException";
+const NOT_FOUND: &str = "ResourceNotFoundException";
+const VALIDATION: &str = "ValidationException";
 
 fn call(world: &mut World, operation: &str, mut request: Value) -> Value {
     request["StreamName"] = "clicks".into();
     done(world, &format!("kinesis:{operation}"), request)
+}
+
+#[track_caller]
+fn assert_refused(world: &mut World, operation: &str, mut request: Value, expected: &str) {
+    request["StreamName"] = "clicks".into();
+    refused(world, &format!("kinesis:{operation}"), request, expected);
+}
+
+/// One string of each item of a list.
+fn column(list: &Value, path: &str) -> Vec<String> {
+    items(list).iter().map(|item| text(item, path)).collect()
+}
+
+fn shard_id(number: u32) -> String {
+    format!("shardId-{number:012}")
 }
 
 fn world(shards: u32) -> World {
