@@ -20,6 +20,6 @@ fn be_like_aws(world: &mut drydock_world::World) {
 
 #[track_caller]
 fn assert_refusal(result: Result<serde_json::Value, String>, excerpt: &str) {
-    let refusal = result.expect_err(excerpt);
+    let refusal = result.unwrap_err();
     assert!(refusal.contains(excerpt), "{excerpt} isn't in {refusal}");
 }
