@@ -10,7 +10,7 @@ use prost::Message as _;
 use wire::chunk::Chunk as Part;
 
 use crate::codec::{Bad, Launches, from_names, from_settings, names, settings};
-use crate::command::{SCHEMA_ACCOUNTS, SCHEMA_CALLS, SCHEMA_KEPT_DATA, SCHEMA_STRICTER};
+use crate::command::{SCHEMA_ACCOUNTS, SCHEMA_CALLS, SCHEMA_FAIR_STORES, SCHEMA_KEPT_DATA, SCHEMA_STRICTER};
 use crate::filing::Filing;
 use crate::key::ScopeId;
 use crate::row::{Counters, Names};
@@ -20,7 +20,7 @@ use crate::tables::State;
 
 /// The newest format of snapshots that this build reads. A snapshot has the first one until an entry was applied that the first
 /// release can't read: so that release takes what it understands, and says why where it doesn't.
-pub const FORMAT: u32 = 5;
+pub const FORMAT: u32 = 6;
 
 /// The format that the first release reads.
 const FORMAT_RELEASED: u32 = 1;
@@ -30,6 +30,8 @@ const FORMAT_ACCOUNTS: u32 = 2;
 const FORMAT_CALLS: u32 = 3;
 /// The format that release 0.3.0 reads. The next one has the same layout too.
 const FORMAT_STRICTER: u32 = 4;
+/// The format that release 0.4.0 reads. The next one has the same layout too.
+const FORMAT_KEPT_DATA: u32 = 5;
 
 /// A chunk ends with the row that takes it to this many bytes; it is larger by at most one row.
 pub const CHUNK_BYTES: usize = 256 * 1024;
@@ -120,7 +122,8 @@ impl State {
                 SCHEMA_ACCOUNTS..SCHEMA_CALLS => FORMAT_ACCOUNTS,
                 SCHEMA_CALLS..SCHEMA_STRICTER => FORMAT_CALLS,
                 SCHEMA_STRICTER..SCHEMA_KEPT_DATA => FORMAT_STRICTER,
-                SCHEMA_KEPT_DATA.. => FORMAT,
+                SCHEMA_KEPT_DATA..SCHEMA_FAIR_STORES => FORMAT_KEPT_DATA,
+                SCHEMA_FAIR_STORES.. => FORMAT,
             },
             counters: Some(counters(&self.counters)),
             settings: Some(settings(&self.settings)),

@@ -282,7 +282,7 @@ async fn postgres_starts_with_the_parameters_of_rds_and_obeys_them() -> Result<(
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "full"]
 async fn the_files_that_a_release_stranded_are_adopted_and_replicated_in_a_closed_cluster() -> Result<()> {
-    let release = releases::all()?.into_iter().find(|release| release.has_command("database").unwrap());
+    let release = releases::all()?.into_iter().find(|release| release.name == "dccfcb3");
     let Some((image, release)) = engines::image().zip(release) else { return Ok(()) };
     let folder = tempfile::tempdir()?;
     let options = Options { controllers: 1, program: release.unpack(folder.path())?, ..Options::default() };
