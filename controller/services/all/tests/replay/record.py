@@ -16,6 +16,8 @@ from typing import Any, Callable, Iterator
 
 import boto3, botocore, botocore.config, botocore.exceptions, jmespath
 
+import transcripts
+
 REPOSITORY = Path(__file__).resolve().parents[5]
 REGION = "us-east-1"
 DIGEST_EVERY = 256  # CHECKPOINT_EVERY of the state
@@ -145,14 +147,15 @@ class Recorder:
         self.names["output"] = result.stdout
 
     @functools.cache
-    def client(self, service: str) -> Any:
-        config = botocore.config.Config(inject_host_prefix=False, proxies={}, s3={"addressing_style": "path"})
-        client = boto3.client(service, REGION, endpoint_url=f"http://127.0.0.1:{self.port}", config=config,
+    def client(self, service: str, region: str) -> Any:
+        config = botocore.config.Config(inject_host_prefix=False, parameter_validation=False, proxies={},
+                                        s3={"addressing_style": "path"})
+        client = boto3.client(service, region, endpoint_url=f"http://127.0.0.1:{self.port}", config=config,
                               aws_access_key_id="any", aws_secret_access_key="any")
         client.meta.events.register("before-sign.s3-control", remove_account_from_host)
         return client
 
-    def call(self, service: str, operation: str, parameters: dict[str, Any]) -> Any:
+    def call(self, service: str, operation: str, parameters: dict[str, Any], region: str = REGION) -> Any:
         if service == "stub":
             return Stub.asked
         if service == "http":
@@ -165,7 +168,7 @@ class Recorder:
             answer = connection.getresponse()
             assert answer.status < 300, answer.read()
             return {"digest": digest, "size": len(body)}
-        return getattr(self.client(service), botocore.xform_name(operation))(**parameters)
+        return getattr(self.client(service, region), botocore.xform_name(operation))(**parameters)
 
     def is_up(self) -> bool:
         try:
@@ -179,6 +182,12 @@ class Recorder:
         for _ in range(DIGEST_EVERY - last % DIGEST_EVERY):
             self.call("ssm", "DeleteParameters", {"Names": ["padding"]})
         wait("a checkpoint", lambda: any(index >= last for index in checkpoints(entries(self.folder))))
+
+    def set_clock(self, days_ahead: int) -> None:
+        self.checkpoint()
+        self.stop()
+        self.start(days_ahead, [])
+        self.checkpoint()
 
     def run(self, line: str) -> None:
         if line == "checkpoint":
@@ -195,6 +204,10 @@ class Recorder:
             return None
         if line.startswith("drydock "):
             return self.command(line.split()[1:])
+        if line.startswith("transcripts "):
+            _, days_ahead, *names = line.split()
+            transcripts.play(names, self.call, expand, lambda: self.set_clock(int(days_ahead)))
+            return self.checkpoint()
         if line.startswith("restart "):
             self.stop()
             _, days_ahead, *options = line.split()
