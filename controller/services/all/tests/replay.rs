@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::io::Read as _;
 
 use drydock_kit::proto::recorded::WriteResourceRequest;
-use drydock_kit::{Handler, SCHEMA_STRICTER, table};
+use drydock_kit::{Handler, SCHEMA_KEPT_DATA, SCHEMA_STRICTER, table};
 use drydock_services::ALL;
 use drydock_state::services::Services as _;
 use drydock_state::{Command, Outcome, State, codec};
@@ -18,6 +18,29 @@ const UNRECORDED: &[(&str, &str)] = &[
     ("events:Activate", "only data of release 0.2.0 needs it"),
     ("events:AnnounceEvent", "it runs inside the entries of builds and executions"),
     ("sqs:DiscardPart", "only a leader that dies in the middle of a large request leaves parts behind"),
+];
+
+/// The same for the writes that schema 7 has added.
+const UNRECORDED_IN_SCHEMA_7: &[(&str, &str)] = &[
+    ("/drydock.daemons/Forget", "its timer waits for an hour"),
+    ("/drydock.kms/MeetDeadlines", "its timer waits for days"),
+    ("/drydock.managed/AppendArchive", "it needs a database on Docker"),
+    ("/drydock.resourcegroupstaggingapi.v1.ResourceGroupsTaggingApi/TagResources", "it becomes other writes"),
+    ("/drydock.resourcegroupstaggingapi.v1.ResourceGroupsTaggingApi/UntagResources", "it becomes other writes"),
+    ("access:DeleteLocalProject", "only `drydock dev` calls it"),
+    ("access:PutLocalProject", "only `drydock dev` calls it"),
+    ("dynamodb:AdoptTable", "only data of earlier releases needs it"),
+    ("dynamodb:BatchExecuteStatement", "its effects are in the entries of /drydock.dynamodb/Attempt"),
+    ("dynamodb:BatchWriteItem", "its effects are in the entries of /drydock.dynamodb/Attempt"),
+    ("dynamodb:CommitItems", "its effects are in the entries of /drydock.dynamodb/Attempt"),
+    ("dynamodb:ExecuteStatement", "its effects are in the entries of /drydock.dynamodb/Attempt"),
+    ("dynamodb:ExecuteTransaction", "its effects are in the entries of /drydock.dynamodb/Attempt"),
+    ("dynamodb:TransactWriteItems", "its effects are in the entries of /drydock.dynamodb/Attempt"),
+    ("dynamodb:UpdateItem", "its effects are in the entries of /drydock.dynamodb/Attempt"),
+    ("dynamodbstreams:ForgetStream", "its timer waits for a day"),
+    ("events:ActivateAnyKind", "only data of earlier releases needs it"),
+    ("kms:ImportKeyMaterial", "record.py can't wrap key material"),
+    ("rds:AdoptVolume", "it needs a database on Docker"),
 ];
 
 /// The index, the term and the payload of each entry of a log. Raft's own entries have no payload.
@@ -103,5 +126,16 @@ fn logs_of_the_third_release_replay_with_the_same_digests_and_have_every_write()
     let writes = writes_in(SCHEMA_STRICTER);
     let missing: Vec<&str> = writes.difference(&succeeded).map(String::as_str).collect();
     let excused: Vec<&str> = UNRECORDED.iter().map(|(name, _)| *name).collect();
+    assert_eq!(missing, excused, "of {} writes; a new write must name a later schema", writes.len());
+}
+
+#[test]
+fn logs_of_the_fourth_release_replay_with_the_same_digests_and_have_its_new_writes() {
+    let logs = ["calls", "stacks", "applications", "stores", "transcripts"];
+    let succeeded: BTreeSet<String> = logs.into_iter().flat_map(|log| replay(&format!("2459d48-{log}"))).collect();
+    assert!(succeeded.contains("SetClock"));
+    let writes = &writes_in(SCHEMA_KEPT_DATA) - &writes_in(SCHEMA_STRICTER);
+    let missing: Vec<&str> = writes.difference(&succeeded).map(String::as_str).collect();
+    let excused: Vec<&str> = UNRECORDED_IN_SCHEMA_7.iter().map(|(name, _)| *name).collect();
     assert_eq!(missing, excused, "of {} writes; a new write must name a later schema", writes.len());
 }
