@@ -1,6 +1,7 @@
 //! Matches users' dismissals with findings.
 
-use drydock_proto::control::{Dismissal, Finding};
+use drydock_kit::shards::{LOSS, LOSS_FINDING};
+use drydock_proto::control::{Dismissal, Finding, ServiceProblem};
 use drydock_words::nearest::nearest;
 
 /// The length of the longest ARN. A dismissal with a longer resource is refused.
@@ -38,6 +39,15 @@ pub fn matches(dismissal: &Dismissal, finding: &Finding) -> bool {
         || wanted == resource.logical_id
         || is_in_stack
         || without_revision(wanted) == without_revision(&resource.id)
+}
+
+/// Turns the losses of records whose finding is dismissed into warnings. Unlike other faults, a loss can't be repaired.
+pub fn accept_losses(problems: &mut [ServiceProblem], dismissals: &[Dismissal]) {
+    for problem in problems.iter_mut().filter(|problem| problem.kind == LOSS) {
+        let finding =
+            Finding { name: LOSS_FINDING.to_owned(), resource: problem.resource.clone(), ..Finding::default() };
+        problem.is_fault &= !dismissals.iter().any(|dismissal| matches(dismissal, &finding));
+    }
 }
 
 /// Every deployment gives a task definition a new ARN.

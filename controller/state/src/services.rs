@@ -286,6 +286,25 @@ pub trait Integration: Sync {
 
     /// Announces that the clock was set, for times that [`crate::Document::shift_times`] can't reach.
     fn clock_set(&self, apply: &mut Apply<'_>, shift: &ClockShift) {}
+
+    /// Announces [`State::skip_lost_numbers`], once for each region. Earlier releases must still be able to read the result.
+    fn restored(&self, apply: &mut Apply<'_>, now: Millis) {}
+
+    /// The service's resources that read the stream with this ARN. Every service is asked, and writes depend on the answer.
+    fn stream_consumers(&self, state: &State, scope: &Scope, stream: &str) -> Vec<StreamConsumer> {
+        Vec::new()
+    }
+}
+
+/// A reader of a stream whose progress is in the state.
+#[derive(Debug)]
+pub struct StreamConsumer {
+    /// The ARN of the function or the Firehose stream that gets the records.
+    pub arn: String,
+    /// The position of its next record, by the shard's number. A shard without an entry is read from its oldest record.
+    pub positions: BTreeMap<u32, u64>,
+    /// The age beyond which it discards a record.
+    pub age_max_ms: Option<Millis>,
 }
 
 /// A service that has or had a gateway connector, as a request would leave it. An Express service has a connector too.

@@ -33,6 +33,7 @@ pub(crate) const RULES: &[&Rule] = &[
     &SPLIT_FILE_SYSTEM,
     &EVENT_LOOP,
     &LIMIT_REACHED,
+    &RECORDS_LOST,
     &INTERNAL_FAULT,
 ];
 
@@ -159,7 +160,12 @@ pub(super) const EVENT_LOOP: Rule =
     Rule { name: "event-loop", meaning: "A rule keeps triggering itself.", aws_errors: &[] };
 pub(super) const LIMIT_REACHED: Rule = Rule {
     name: "limit-reached",
-    meaning: "A queue, a rule or a state machine is at or near one of Drydock's limits.",
+    meaning: "A resource, such as a queue, a table or a stream, is at or near one of Drydock's limits.",
+    aws_errors: &[],
+};
+pub(super) const RECORDS_LOST: Rule = Rule {
+    name: drydock_kit::shards::LOSS_FINDING,
+    meaning: "A stream's records were evicted from a full store, or expired before a function or Firehose got them.",
     aws_errors: &[],
 };
 pub(super) const INTERNAL_FAULT: Rule = Rule {

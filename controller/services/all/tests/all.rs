@@ -22,6 +22,7 @@ mod registries;
 mod replay;
 mod restrictions;
 mod stacks;
+mod stores;
 mod stream_triggers;
 mod stricter;
 mod survey;

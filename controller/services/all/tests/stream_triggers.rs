@@ -18,7 +18,7 @@ use crate::callers::{arn, record};
 const MIB: usize = 1_024 * 1_024;
 const INVALID: &str = "InvalidParameterValueException";
 
-fn put(world: &mut World, keys: &str) {
+pub(crate) fn put(world: &mut World, keys: &str) {
     for key in keys.chars() {
         let data = STANDARD.encode(json!({ "letter": key }).to_string());
         done(world, "kinesis:PutRecord", json!({ "StreamName": "s", "PartitionKey": key, "Data": data }));
@@ -41,7 +41,7 @@ fn put_large(world: &mut World, sizes: &[usize]) -> Result<Value, String> {
 }
 
 /// A stream with these records, and the UUID of a mapping that sends its failures to the queue.
-fn mapped(keys: &str, mut request: Value) -> (World, String) {
+pub(crate) fn mapped(keys: &str, mut request: Value) -> (World, String) {
     let mut world = crate::callers::world();
     done(&mut world, "kinesis:CreateStream", json!({ "StreamName": "s", "ShardCount": 1 }));
     put(&mut world, keys);
@@ -63,7 +63,7 @@ fn reply(records: &[Value], may_report: bool) -> FunctionReply {
 }
 
 /// Reads the stream to its end as a new leader, and returns the keys of each invocation. Each checkpoint is written twice.
-fn drain(world: &mut World, uuid: &str) -> Vec<String> {
+pub(crate) fn drain(world: &mut World, uuid: &str) -> Vec<String> {
     let mut retries = Retries::default();
     let mut invocations = Vec::new();
     for _ in 0..100 {

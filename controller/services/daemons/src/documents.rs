@@ -51,7 +51,7 @@ impl Document for Deployment {
     const KIND: &'static str = "ecs:daemon-deployment";
 
     fn shift_times(&mut self, shift: &ClockShift) {
-        shift.past(&mut self.created_at);
+        shift.start_of_wait(&mut self.created_at, &mut self.downtime_ms);
         self.started_at.iter_mut().chain(&mut self.ended_at).for_each(|at| shift.past(at));
         shift.may_be_due(&mut self.bake_until);
         self.rollback.iter_mut().for_each(|rollback| shift.in_document(&mut rollback.started_at));

@@ -58,7 +58,8 @@ impl Rollout<'_> {
 
     /// A deletion never times out, because no later deployment could complete it.
     fn is_overdue(&self) -> bool {
-        let deadline = self.deployment.created_at + self.query.state.settings().deployment_limit_ms;
+        let start = self.deployment.created_at.saturating_add_signed(self.deployment.downtime_ms);
+        let deadline = start + self.query.state.settings().deployment_limit_ms;
         self.daemon.target.is_some() && self.query.now >= deadline
     }
 

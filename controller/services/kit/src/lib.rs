@@ -18,6 +18,7 @@ pub mod restrictions;
 mod rpc;
 mod service;
 pub mod shards;
+pub mod shares;
 pub mod table;
 pub mod tags;
 
@@ -35,7 +36,7 @@ pub use drydock_proto::control::ServiceProblem;
 pub use drydock_protocols::{Misfit, Model, Protocol};
 pub use drydock_state::command::{Call, SCHEMA_CALLS, SCHEMA_FAIR_STORES, SCHEMA_KEPT_DATA, SCHEMA_STRICTER};
 pub use drydock_state::query::{Query, Tagged, millis, timestamp};
-pub use drydock_state::services::{Integration, Reading};
+pub use drydock_state::services::{Integration, Reading, StreamConsumer};
 pub use drydock_state::timer::{Actor, Next, Refusal, Timed, Timer};
 pub use drydock_state::{Apply, ClockShift, Document, DocumentKind, Keys, Millis, Outcome, State};
 pub use registry::Registry;

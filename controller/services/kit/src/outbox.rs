@@ -1,13 +1,16 @@
 //! The outbox: HTTP requests that services want delivered at least once. A service adds a delivery within its own entry. The leader
 //! makes the requests that are due and writes each result to the log, so a new leader continues where the old leader stopped.
 
+use std::collections::BTreeMap;
+
 use serde_json::json;
 
 use crate::proto::state::OutboxUsage;
 pub use crate::proto::state::{DeliveryAttempt, HttpDelivery};
+use crate::shares::{self, Budget};
 use crate::{
-    Apply, AwsError, ClockShift, Document, DocumentKind, Keys, Millis, SCHEMA_STRICTER, Scope, Service, State,
-    apply_message, table,
+    Apply, AwsError, ClockShift, Document, DocumentKind, Integration, Keys, Millis, Query, SCHEMA_STRICTER, Scope,
+    Service, ServiceProblem, State, apply_message, table,
 };
 
 /// Deliveries that can wait in a cluster. Services refuse the requests that would add more.
@@ -27,6 +30,7 @@ pub(crate) static SERVICE: Service = Service {
         })
     })],
     kinds: &[DocumentKind::of::<HttpDelivery>(), DocumentKind::of::<OutboxUsage>()],
+    integration: Some(&Backlogs),
     ..Service::new(&[], &[], |_| SCHEMA_STRICTER)
 };
 
@@ -50,8 +54,61 @@ fn usage(state: &State, scope: &Scope) -> OutboxUsage {
 /// Whether the outbox can take this many more deliveries and bytes.
 #[must_use]
 pub fn has_room(state: &State, deliveries: u64, bytes: u64) -> bool {
-    let total = |part: fn(OutboxUsage) -> u64| state.scopes().map(|scope| part(usage(state, scope))).sum::<u64>();
-    total(|used| used.deliveries) + deliveries <= DELIVERIES_MAX && total(|used| used.bytes) + bytes <= BYTES_MAX
+    let all = total(state);
+    all.deliveries + deliveries <= DELIVERIES_MAX && all.bytes + bytes <= BYTES_MAX
+}
+
+/// Like [`has_room`], but owners with few waiting deliveries may use the reserve of a [`Budget`].
+#[must_use]
+pub fn has_room_for(apply: &Apply<'_>, owners: &[&str], bytes: u64) -> bool {
+    let added = OutboxUsage { deliveries: owners.len() as u64, bytes };
+    if has_room(apply.state, added.deliveries, bytes) {
+        return true;
+    }
+    let all = total(apply.state);
+    let admits = |own: OutboxUsage| {
+        Budget { limit: DELIVERIES_MAX }.admits(apply.schema, own.deliveries, all.deliveries + added.deliveries)
+            && Budget { limit: BYTES_MAX }.admits(apply.schema, own.bytes, all.bytes + added.bytes)
+    };
+    let mut own = added;
+    let waiting_for = |owner| apply.state.documents_from::<HttpDelivery>(apply.scope, &format!("{owner}/"), "");
+    // The walk ends with the reserve, however large the backlog is.
+    admits(own)
+        && owners.iter().flat_map(waiting_for).all(|(_, delivery)| {
+            own.deliveries += 1;
+            own.bytes += delivery.body.len() as u64;
+            admits(own)
+        })
+}
+
+fn total(state: &State) -> OutboxUsage {
+    let sum = |part: fn(OutboxUsage) -> u64| state.scopes().map(|scope| part(usage(state, scope))).sum();
+    OutboxUsage { deliveries: sum(|used| used.deliveries), bytes: sum(|used| used.bytes) }
+}
+
+/// Names the owners that fill the outbox in `status`.
+struct Backlogs;
+
+impl Integration for Backlogs {
+    fn problems(&self, query: &Query<'_>) -> Vec<ServiceProblem> {
+        let all = total(query.state);
+        let is_crowded = Budget { limit: DELIVERIES_MAX }.is_crowded(all.deliveries)
+            || Budget { limit: BYTES_MAX }.is_crowded(all.bytes);
+        if !is_crowded {
+            return Vec::new();
+        }
+        let mut counts: BTreeMap<&str, u64> = BTreeMap::new();
+        for (_, name) in schedule(query.state, query.scope) {
+            *counts.entry(owner(name)).or_default() += 1;
+        }
+        let problem = |(owner, count)| {
+            shares::warning(format!(
+                "{count} messages wait for the endpoint of {owner}, and the storage for HTTP deliveries is nearly full. At its \
+             limit, further messages for this endpoint are refused. Repair the endpoint, or unsubscribe it."
+            ))
+        };
+        shares::largest(counts).into_iter().map(problem).collect()
+    }
 }
 
 /// Whether an owner has used up its share of the outbox.

@@ -22,7 +22,7 @@ static FLOODS: Service =
 
 #[test]
 #[ignore = "full"]
-fn only_the_largest_shard_loses_records_at_the_bound() {
+fn only_the_largest_stream_loses_records_at_the_bound() {
     let mut world = World::with(&[&FLOODS]);
     world.apply(Command::Call(Call { operation: "/flood".to_owned(), request: Vec::new() }));
     let [quiet, busy] = ["quiet", "busy"].map(|stream| shards::get(&world.state, &world.scope, stream, 0).unwrap());

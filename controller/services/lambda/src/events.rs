@@ -1,9 +1,10 @@
 //! Asynchronous invocations. An event is a document whose timer invokes the function, until the function succeeds or the event is given up.
 
 use drydock_kit::functions::{FunctionReply, Invocation, PAYLOAD_BYTES_MAX};
+use drydock_kit::shares::{self, Budget};
 use drydock_kit::{
     Apply, AwsError, ClockShift, Document, Lineage, Millis, Next, Outcome, Query, Refusal, SCHEMA_KEPT_DATA, Scope,
-    State, Timed, refused,
+    ServiceProblem, State, Timed, refused,
 };
 use drydock_model::lambda::EventAttempt;
 use serde_json::Value;
@@ -16,7 +17,7 @@ use crate::{destinations, invalid};
 /// Events that wait for one function. Further events are throttled.
 const EVENTS_MAX: u64 = 10_000;
 /// Bytes of all events that wait in a region, with the same effect.
-const BYTES_MAX: u64 = 64 * 1_024 * 1_024;
+const BYTES: Budget = Budget { limit: 64 * 1_024 * 1_024 };
 /// The size that an event has in addition to its payload.
 const OVERHEAD_BYTES: u64 = 512;
 /// The wait after the function's first error. The wait after the second error is twice as long.
@@ -41,6 +42,26 @@ impl Document for LambdaBacklog {
 
 pub(crate) fn backlog(state: &State, scope: &Scope, function: &str) -> LambdaBacklog {
     state.document(scope, function).unwrap_or_default()
+}
+
+/// The functions whose events fill the region's storage.
+pub(crate) fn problems(query: &Query<'_>) -> Vec<ServiceProblem> {
+    if !BYTES.is_crowded(backlog(query.state, query.scope, "").bytes) {
+        return Vec::new();
+    }
+    let problem = |(name, bytes): (&str, u64)| {
+        let message = format!(
+            "The function {name} in {} has {} MiB of waiting events. Its events are throttled once {} MiB wait in the region.",
+            query.scope.region,
+            bytes >> 20,
+            BYTES.limit >> 20
+        );
+        let resource = query.finding_resource("AWS::Lambda::Function", "lambda", &format!("function:{name}"), name);
+        ServiceProblem { resource: Some(resource), ..shares::warning(message) }
+    };
+    let backlogs = query.state.documents_from::<LambdaBacklog>(query.scope, "", "");
+    let sizes = backlogs.filter(|(name, _)| !name.is_empty()).map(|(name, backlog)| (name, backlog.bytes));
+    shares::largest(sizes).into_iter().map(problem).collect()
 }
 
 fn update_backlog(apply: &mut Apply<'_>, function: &str, change: impl Fn(&mut LambdaBacklog)) {
@@ -127,7 +148,7 @@ impl LambdaEvent {
     fn store(mut self, apply: &mut Apply<'_>, name: Name<'_>) -> Result<(), AwsError> {
         name.version(apply.state)?;
         let [own, all] = [name.function, ""].map(|key| backlog(apply.state, apply.scope, key));
-        if own.events >= EVENTS_MAX || all.bytes + self.bytes() > BYTES_MAX {
+        if own.events >= EVENTS_MAX || !BYTES.admits(apply.schema, own.bytes + self.bytes(), all.bytes + self.bytes()) {
             return Err(refused("TooManyRequestsException", "Rate Exceeded. Too many events are waiting."));
         }
         if self.request_id.is_empty() {

@@ -40,7 +40,8 @@ use aliases::*;
 use destinations::*;
 use drydock_kit::{
     Api, Apply, AwsError, ClockShift, Document, DocumentKind, ExceptionName, Integration, Protocol, Query, Rpc,
-    SCHEMA_KEPT_DATA, SCHEMA_STRICTER, Scope, Service, State, Timer, apply_message, operations, refused,
+    SCHEMA_KEPT_DATA, SCHEMA_STRICTER, Scope, Service, ServiceProblem, State, StreamConsumer, Timer, apply_message,
+    operations, refused,
 };
 use drydock_state::query::component::{Category, Component};
 use events::invoke;
@@ -154,6 +155,14 @@ impl Integration for Functions {
 
     fn send_to_function(&self, apply: &mut Apply<'_>, arn: &str, event: &str) -> Option<Result<(), AwsError>> {
         Some(events::send(apply, arn, event))
+    }
+
+    fn stream_consumers(&self, state: &State, scope: &Scope, stream: &str) -> Vec<StreamConsumer> {
+        streams::consumers(state, scope, stream)
+    }
+
+    fn problems(&self, query: &Query<'_>) -> Vec<ServiceProblem> {
+        events::problems(query)
     }
 
     fn components(&self, query: &Query<'_>, category: Category) -> Vec<Component> {

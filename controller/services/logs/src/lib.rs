@@ -17,7 +17,7 @@ use std::io::Write as _;
 use drydock_kit::table::Described;
 use drydock_kit::{
     Apply, AwsError, DocumentKind, Integration, Query, SCHEMA_KEPT_DATA, Scope, Service, ServiceProblem, State,
-    apply_message, refused,
+    StreamConsumer, apply_message, refused,
 };
 use drydock_proto::logs::LogGroup;
 use flate2::Compression;
@@ -84,6 +84,10 @@ impl Integration for Logs {
 
     fn log_group_deleted(&self, apply: &mut Apply<'_>, group: &str) {
         logs::remove_with_group(apply, group);
+    }
+
+    fn stream_consumers(&self, state: &State, scope: &Scope, stream: &str) -> Vec<StreamConsumer> {
+        firehose::consumers(state, scope, stream)
     }
 
     fn problems(&self, query: &Query<'_>) -> Vec<ServiceProblem> {

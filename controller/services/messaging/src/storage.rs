@@ -1,7 +1,8 @@
 //! What the queues and topics of a region share: the limits of the storage, the steady clock, sequence numbers, and the tokens that
 //! recognise a repeated request.
 
-use drydock_kit::{Apply, ClockShift, Document, Keys, Millis, Query, Scope, State};
+use drydock_kit::proto::state::RecordedResource;
+use drydock_kit::{Apply, ClockShift, Document, Keys, Millis, Query, SCHEMA_STRICTER, Scope, State};
 
 use crate::proto::state::{MessageStore, MessageSweeper, MessageToken};
 
@@ -16,6 +17,8 @@ pub(crate) const FULL: &str = "The cluster's queues are full: they can hold 1,00
 const TOKEN_MS: Millis = 5 * 60_000;
 /// The first clock origin. It is large, so that setting the clock back never reaches zero.
 const ORIGIN: Millis = 1 << 60;
+/// More messages than a region takes in a millisecond. A time multiplied by this number is still [`sortable`].
+const SEQUENCES_PER_MS: u64 = 256;
 
 impl Document for MessageStore {
     const KIND: &'static str = "sqs:store";
@@ -60,6 +63,15 @@ pub(crate) fn update(apply: &mut Apply<'_>, scope: &Scope, change: impl FnOnce(&
 /// The sequence number that the region gives out next.
 pub(crate) fn next_sequence(apply: &Apply<'_>) -> u64 {
     read(apply.state, apply.scope).sequence + 1
+}
+
+/// Skips the sequence numbers that a lost cluster can have given out by `now`.
+pub(crate) fn skip_lost_sequences(apply: &mut Apply<'_>, now: Millis) {
+    let has_any = |prefix| apply.state.documents_from::<RecordedResource>(apply.scope, prefix, "").next().is_some();
+    // Earlier schemas only record queues and topics.
+    if apply.schema >= SCHEMA_STRICTER && (has_any("sqs/") || has_any("sns/")) {
+        update(apply, apply.scope, |store| store.sequence = store.sequence.max(now * SEQUENCES_PER_MS));
+    }
 }
 
 /// The steady time that corresponds to a time of the state.

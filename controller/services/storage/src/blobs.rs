@@ -7,7 +7,7 @@ use drydock_kit::{Integration, Query, Scope, ServiceProblem, State};
 use drydock_model::registry;
 
 use crate::ecr::images::{Address, Layer};
-use crate::{ecr, s3};
+use crate::{dynamodb, ecr, s3};
 
 /// Writes of ECR's that only controllers make. A repository has a layer from now on: `repositoryName`, `blob`.
 pub const KEEP_LAYER: &str = "KeepLayer";
@@ -34,7 +34,7 @@ pub(crate) struct Stored;
 
 impl Integration for Stored {
     fn problems(&self, query: &Query<'_>) -> Vec<ServiceProblem> {
-        s3::notifications::problems(query)
+        [s3::notifications::problems(query), dynamodb::room::problems(query)].concat()
     }
 
     fn blobs(&self, state: &State) -> Vec<String> {

@@ -12,6 +12,7 @@ mod items;
 mod reserved;
 mod resource_types;
 pub(crate) mod restrictions;
+pub(crate) mod room;
 mod settings;
 mod statement;
 pub mod store;
@@ -72,7 +73,7 @@ pub(super) const TABLE: Table = Table {
         settings::INSIGHTS,
     ],
     operations: &[
-        tables::extend(&tables::CREATE, tables::create).rewritten(tables::resolve_key),
+        tables::extend(&tables::CREATE, tables::create).screened(tables::screen_name).rewritten(tables::resolve_key),
         Operation::new("DescribeTable", Does::Answer(description::describe_table), TABLE_KIND, ""),
         tables::extend(&tables::UPDATE, tables::update)
             .screened(tables::screen_replicas)

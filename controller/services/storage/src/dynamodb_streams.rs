@@ -254,6 +254,7 @@ fn get_records(records: &Records<'_>, fields: &Members) -> Answered {
         page.push(record);
         position = stored.position + 1;
     }
-    let next = (shard.is_open() || position < shard.next_position).then(|| iterator(&shard, position, records.now));
+    let goes_on = shard.is_open() || shard.first_record_from(records.state, records.scope, position).is_some();
+    let next = goes_on.then(|| iterator(&shard, position, records.now));
     Ok(set(json!({ "Records": page, "NextShardIterator": next })))
 }

@@ -15,7 +15,7 @@ pub mod proto {
 
 use drydock_kit::table::Members;
 use drydock_kit::table::rows::text;
-use drydock_kit::{AwsError, DocumentKind, SCHEMA_KEPT_DATA, Service, Timer, refused};
+use drydock_kit::{AwsError, DocumentKind, SCHEMA_FAIR_STORES, SCHEMA_KEPT_DATA, Service, Timer, refused};
 use proto::state::{
     BucketNotification, BucketNotifier, NotificationBacklog, NotificationChannel, TableContents, TableItem,
     TableStream, TableToken, TableUpkeep, TableUsage,
@@ -25,7 +25,10 @@ pub use s3::port as buckets;
 /// S3, ECR and DynamoDB.
 pub static SERVICE: Service = Service {
     tables: &[&ecr::TABLE, &dynamodb::TABLE, &dynamodb_streams::TABLE, &s3::TABLE],
-    internal: &[(dynamodb::commit::ATTEMPT, dynamodb::commit::attempt)],
+    internal: &[
+        (dynamodb::commit::ATTEMPT, dynamodb::commit::attempt),
+        (dynamodb::commit::ATTEMPT_IN_RESERVE, dynamodb::commit::attempt),
+    ],
     timers: &[
         Timer::of::<TableStream>(),
         Timer::of::<TableUpkeep>(),
@@ -83,7 +86,9 @@ pub static SERVICE: Service = Service {
     described: s3::DESCRIBED,
     integration: Some(&blobs::Stored),
     resource_types: &[resource_types::TYPES, dynamodb::TYPES, ecr::TYPES],
-    ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_KEPT_DATA)
+    ..Service::new(proto::DESCRIPTORS, proto::WIRES, |write| {
+        if write == dynamodb::commit::ATTEMPT_IN_RESERVE { SCHEMA_FAIR_STORES } else { SCHEMA_KEPT_DATA }
+    })
 };
 
 /// Refuses a field that isn't a policy, with the service's own exception.

@@ -80,8 +80,12 @@ struct Selection {
 }
 
 impl Selection {
-    fn new(stream: KinesisStream, page: ShardPage, now: Millis) -> Result<Self, AwsError> {
-        let horizon = now.saturating_sub(stream.retention_ms()).max(stream.created_at);
+    fn new(records: &Records<'_>, stream: KinesisStream, page: ShardPage) -> Result<Self, AwsError> {
+        // Downtime doesn't count towards retention, so a record can be older than the retention period.
+        let shards = shards::list(records.state, records.scope, &stream.arn);
+        let arrivals = shards.iter().filter_map(|shard| shard.oldest_arrived_at);
+        let horizon =
+            arrivals.fold(records.now.saturating_sub(stream.retention_ms()), Millis::min).max(stream.created_at);
         let all =
             Self { stream, after: page.exclusive_start_shard_id.unwrap_or_default(), from: 0, until: Millis::MAX };
         let Some(filter) = page.shard_filter else { return Ok(all) };
@@ -121,7 +125,7 @@ pub(crate) fn list_shards(records: &Records<'_>, request: &Members) -> Answered 
             return Err(invalid("NextToken and StreamName cannot be provided together."));
         }
         Some(token) => Selection::resume(records, token).ok_or_else(|| invalid("Invalid NextToken."))?,
-        None => Selection::new(streams::find(records.state, records.scope, request)?, page, records.now)?,
+        None => Selection::new(records, streams::find(records.state, records.scope, request)?, page)?,
     };
     let mut shards = shards::list(records.state, records.scope, &selection.stream.arn);
     shards.retain(|shard| selection.contains(shard));

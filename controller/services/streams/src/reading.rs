@@ -127,7 +127,7 @@ fn read(records: &Records<'_>, stream: &KinesisStream, shard: &Shard, from: u64,
     }
     let mut response = json!({ "MillisBehindLatest": behind_ms });
     response["Records"] = items.into();
-    if shard.is_open() || next < shard.next_position {
+    if shard.is_open() || shard.first_record_from(records.state, records.scope, next).is_some() {
         return (response, Some(next));
     }
     let shards = shards::list(records.state, records.scope, &stream.arn);

@@ -1,11 +1,14 @@
 //! SetClock: the state's time was wrong, or stood still while nothing ran. Whatever waits goes on waiting for as long as it had
 //! left, and nothing has happened later than now.
 
+mod restore;
+
 use std::cell::Cell;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
 use super::Apply;
+use crate::command::SCHEMA_FAIR_STORES;
 use crate::key::Millis;
 use crate::outcome::Outcome;
 use crate::query::{millis, timestamp};
@@ -44,6 +47,28 @@ impl ClockShift {
     /// Limits the time of an event to the new present.
     pub fn past(&self, at: &mut Millis) {
         self.set(at, (*at).min(self.to));
+    }
+
+    /// How far the clock moves ahead. It is negative if the clock is set back.
+    #[must_use]
+    pub fn distance_ms(&self) -> i64 {
+        self.to.cast_signed().saturating_sub(self.from.cast_signed())
+    }
+
+    /// Like [`Self::past`], for an event from which a wait counts. `downtime_ms` takes up the rest of the shift, so the sum of both
+    /// moves like a deadline while the event's time stays true.
+    pub fn start_of_wait(&self, at: &mut Millis, downtime_ms: &mut i64) {
+        let before = *at;
+        self.past(at);
+        self.add_downtime(downtime_ms, self.distance_ms().saturating_add_unsigned(before - *at));
+    }
+
+    /// Adds to a stored count of downtime. Entries before [`SCHEMA_FAIR_STORES`] count none.
+    pub fn add_downtime(&self, downtime_ms: &mut i64, added_ms: i64) {
+        if self.schema >= SCHEMA_FAIR_STORES && added_ms != 0 {
+            *downtime_ms = downtime_ms.saturating_add(added_ms);
+            self.moved.set(true);
+        }
     }
 
     fn may_be_past(&self, at: &mut Option<Millis>) {

@@ -99,6 +99,17 @@ fn a_failed_first_deployment_stops_and_an_update_repairs_it() {
     assert_eq!(site.problems(), "");
 }
 
+#[test]
+fn downtime_does_not_count_towards_the_time_limit() {
+    let mut site = Site::running(2, json!({}));
+    let arn = site.update(json!({}));
+    let world = &mut site.cloud.world;
+    let later = world.now + world.state.settings().deployment_limit_ms;
+    world.apply(drydock_state::Command::SetClock(later));
+    world.now = later;
+    site.finish(&arn, "SUCCESSFUL");
+}
+
 fn set_alarm(site: &mut Site, state: &str) {
     site.call("cloudwatch:SetAlarmState", json!({ "AlarmName": "errors", "StateValue": state, "StateReason": "test" }));
 }

@@ -2,11 +2,12 @@
 //! their permission is enforced. Any other call needs the leader, so it waits as a document whose timer makes the call.
 
 use drydock_kit::proto::state::RecordedResource;
+use drydock_kit::shares::Budget;
 use drydock_kit::table::rows::set;
 use drydock_kit::table::{self, Answered};
 use drydock_kit::{
     Actor, Apply, ClockShift, Document, Keys, Lineage, Millis, Next, Outcome, Query, Reading, Refusal, Registry,
-    SCHEMA_KEPT_DATA, Scope, Timed, ask_permission, functions, refused,
+    SCHEMA_FAIR_STORES, SCHEMA_KEPT_DATA, Timed, ask_permission, functions, refused,
 };
 use serde_json::{Value, json};
 
@@ -17,7 +18,7 @@ use crate::resource::{Fields as _, render};
 
 /// Waiting invocations of one rule or schedule, and the bytes of all waiting invocations of a region. Further invocations fail.
 const PENDING_MAX: u64 = 1_000;
-const BACKLOG_BYTES_MAX: u64 = 32 << 20;
+const BACKLOG: Budget = Budget { limit: 32 << 20 };
 /// The wait before a retry starts at a second, and doubles up to this time.
 const RETRY_MAX_MS: Millis = 5 * 60_000;
 /// With this tag on a rule or a schedule group, no task starts while an earlier task of the rule or the schedule is still there.
@@ -254,21 +255,28 @@ impl Invocation {
 
     /// A delivery that only waits for permission is quickly done, so a burst of them may exceed [`PENDING_MAX`]. It leaves room for its
     /// dead letters, and both leave room for other rules.
-    fn has_room(&self, scope: &Scope, pending: u64, backlog_bytes: u64) -> bool {
-        let is_delivery = Kind::of(&self.target_arn, scope).is_some_and(|kind| kind.immediate_action().is_some());
-        if self.is_dead_letter {
-            backlog_bytes <= BACKLOG_BYTES_MAX * 7 / 8
+    fn has_room(&self, apply: &Apply<'_>, pending: u64, backlog_bytes: u64) -> bool {
+        let is_delivery = Kind::of(&self.target_arn, apply.scope).is_some_and(|kind| kind.immediate_action().is_some());
+        // A rule's invocations have similar sizes, and adding them up would decode its whole backlog.
+        let own_bytes = (pending + 1) * self.bytes();
+        let is_small = apply.schema >= SCHEMA_FAIR_STORES
+            && pending < PENDING_MAX
+            && BACKLOG.fits_reserve(own_bytes, backlog_bytes);
+        if is_small {
+            true
+        } else if self.is_dead_letter {
+            backlog_bytes <= BACKLOG.limit * 7 / 8
         } else if is_delivery && self.retries == 0 {
-            backlog_bytes <= BACKLOG_BYTES_MAX / 2
+            backlog_bytes <= BACKLOG.limit / 2
         } else {
-            pending < PENDING_MAX && backlog_bytes <= BACKLOG_BYTES_MAX
+            pending < PENDING_MAX && backlog_bytes <= BACKLOG.limit
         }
     }
 
     fn enqueue(self, apply: &mut Apply<'_>) {
         let pending = apply.state.document::<Trigger>(apply.scope, &self.trigger).map_or(0, |trigger| trigger.pending);
         let bytes = apply.state.document::<InvocationBacklog>(apply.scope, "").unwrap_or_default().bytes + self.bytes();
-        if !self.has_room(apply.scope, pending, bytes) {
+        if !self.has_room(apply, pending, bytes) {
             if apply.schema >= SCHEMA_KEPT_DATA {
                 let now = apply.now;
                 update_trigger(apply, &self.trigger, |trigger| trigger.throttled_at = now);

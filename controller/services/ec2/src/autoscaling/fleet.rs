@@ -163,7 +163,7 @@ impl Group {
             let apply = if machine.phase == Phase::Draining { ClockShift::due } else { ClockShift::past };
             apply(shift, &mut machine.since);
         }
-        self.fleet.refreshes.iter_mut().for_each(|refresh| shift.past(&mut refresh.moved_at));
+        self.fleet.refreshes.iter_mut().for_each(|refresh| refresh.shift_times(shift));
         self
     }
 

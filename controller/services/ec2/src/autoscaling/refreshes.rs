@@ -3,7 +3,7 @@
 
 use drydock_kit::table::template::{at, number, seconds, text, texts};
 use drydock_kit::table::{Answered, Decided, Members, Records};
-use drydock_kit::{AwsError, Millis};
+use drydock_kit::{AwsError, ClockShift, Millis};
 use drydock_model::ids;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -32,11 +32,25 @@ pub(super) struct Refresh {
     passed: usize,
     started_at: Millis,
     /// When the last batch was begun.
-    pub(super) moved_at: Millis,
+    moved_at: Millis,
+    /// The sum of the clock's shifts since then. Entries of earlier schemas must not store the field.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    downtime_ms: Option<i64>,
     ended_at: Option<Millis>,
 }
 
 impl Refresh {
+    pub(super) fn shift_times(&mut self, shift: &ClockShift) {
+        let mut downtime_ms = self.downtime_ms.unwrap_or(0);
+        shift.start_of_wait(&mut self.moved_at, &mut downtime_ms);
+        self.downtime_ms = (downtime_ms != 0).then_some(downtime_ms);
+    }
+
+    /// The time from which the waits of the last batch count.
+    fn waits_from(&self) -> Millis {
+        self.moved_at.saturating_add_signed(self.downtime_ms.unwrap_or(0))
+    }
+
     fn percent(&self) -> u64 {
         (100 * (self.total - self.old.len() as u64)).checked_div(self.total).unwrap_or(100)
     }
@@ -83,7 +97,10 @@ impl Group {
             refresh.preference("InstanceWarmup").or(own).unwrap_or(number(&self.members, "HealthCheckGracePeriod"));
         let new =
             machines.iter().filter(|machine| machine.since >= refresh.moved_at && !refresh.old.contains(&machine.id));
-        let warm_at = new.map(|machine| machine.since.saturating_add(wait(warmup))).max().unwrap_or(refresh.moved_at);
+        let warm_at = new
+            .map(|machine| machine.since.max(refresh.waits_from()).saturating_add(wait(warmup)))
+            .max()
+            .unwrap_or_else(|| refresh.waits_from());
         let checkpoints = refresh.checkpoints();
         let reached = checkpoints.iter().filter(|percent| **percent <= refresh.percent()).count();
         let is_done = refresh.old.is_empty() || (reached > 0 && reached == checkpoints.len());
@@ -103,8 +120,9 @@ impl Group {
             refresh.end("Successful", now);
         } else if !batch.is_empty() {
             refresh.moved_at = now;
+            refresh.downtime_ms = None;
             batch.iter().for_each(|id| self.retire(id, true, now));
-        } else if now >= refresh.moved_at.saturating_add(records.state.settings().shortened(PROTECTED_MS)) {
+        } else if now >= refresh.waits_from().saturating_add(records.state.settings().shortened(PROTECTED_MS)) {
             refresh.end("Failed", now);
         }
         self.fleet.refreshes[0] = refresh;
@@ -154,6 +172,7 @@ pub(super) fn start(records: &Records<'_>, given: &Members) -> Result<Decided, A
         passed: 0,
         started_at: records.now,
         moved_at: records.now,
+        downtime_ms: None,
         ended_at: None,
     };
     group.fleet.refreshes.insert(0, refresh);

@@ -1,15 +1,22 @@
 //! The shard log, in which Kinesis and DynamoDB keep the records of their streams. A stream is its ARN and its numbered shards. Records
 //! are documents, so a record is appended in the entry that causes it, and has as many copies as there are controllers.
 
+mod eviction;
+mod losses;
 mod reading;
 mod trimming;
 
+pub use eviction::BYTES_MAX;
+pub use losses::{LOSS, LOSS_FINDING};
 pub use reading::{Positions, ends, get, list, unread};
-pub use trimming::BYTES_MAX;
+pub use trimming::downtime_would_lose_records;
 
-use crate::proto::state::ShardUsage;
+use crate::proto::state::{RecordLoss, ShardUsage};
 pub use crate::proto::state::{Shard, ShardRecord};
-use crate::{Apply, ClockShift, Document, DocumentKind, Millis, SCHEMA_KEPT_DATA, Scope, Service, Timer};
+use crate::{
+    Apply, ClockShift, Document, DocumentKind, Integration, Millis, Query, SCHEMA_KEPT_DATA, Scope, Service,
+    ServiceProblem, State, Timer,
+};
 
 /// A shard's first position is its time of creation times this number. A position from an earlier stream of the same name is therefore
 /// before all records of the new stream.
@@ -19,18 +26,45 @@ const RECORD_OVERHEAD_BYTES: usize = 256;
 
 pub(crate) static SERVICE: Service = Service {
     internal: &[(trimming::TRIM, trimming::apply_trim)],
-    kinds: &[DocumentKind::of::<Shard>(), DocumentKind::of::<ShardRecord>(), DocumentKind::of::<ShardUsage>()],
+    kinds: &[
+        DocumentKind::of::<Shard>(),
+        DocumentKind::of::<ShardRecord>(),
+        DocumentKind::of::<ShardUsage>(),
+        DocumentKind::of::<RecordLoss>(),
+    ],
     timers: &[Timer::of::<Shard>()],
-    integration: Some(&trimming::Evictions),
+    integration: Some(&Shards),
     ..Service::new(&[], &[], |_| SCHEMA_KEPT_DATA)
 };
+
+struct Shards;
+
+impl Integration for Shards {
+    fn problems(&self, query: &Query<'_>) -> Vec<ServiceProblem> {
+        [losses::problems(query), eviction::problems(query)].concat()
+    }
+
+    /// Open shards go on where a new shard would begin.
+    fn restored(&self, apply: &mut Apply<'_>, now: Millis) {
+        for mut shard in apply.state.documents::<Shard>(apply.scope, "").into_iter().filter(Shard::is_open) {
+            shard.next_position = shard.next_position.max(now * POSITIONS_PER_MS);
+            store(apply, apply.scope, &shard);
+        }
+    }
+}
 
 impl Document for Shard {
     const KIND: &'static str = "shards:shard";
 
     fn shift_times(&mut self, shift: &ClockShift) {
         shift.past(&mut self.created_at);
-        self.closed_at.iter_mut().chain(&mut self.oldest_arrived_at).for_each(|at| shift.past(at));
+        shift.add_downtime(&mut self.downtime_ms, shift.distance_ms());
+        if let Some(at) = &mut self.oldest_arrived_at {
+            shift.start_of_wait(at, &mut self.downtime_since_oldest_ms);
+        }
+        if let Some(at) = &mut self.closed_at {
+            shift.start_of_wait(at, &mut self.downtime_since_closing_ms);
+        }
     }
 }
 
@@ -38,7 +72,10 @@ impl Document for ShardRecord {
     const KIND: &'static str = "shards:record";
 
     fn shift_times(&mut self, shift: &ClockShift) {
+        let before = self.arrived_at;
         shift.past(&mut self.arrived_at);
+        // A record whose time of arrival is corrected keeps its age.
+        shift.add_downtime(&mut self.earlier_downtime_ms, -(before - self.arrived_at).cast_signed());
     }
 }
 
@@ -62,6 +99,10 @@ fn footprint(record: &ShardRecord) -> u64 {
     (record.key.len() + record.data.len() + RECORD_OVERHEAD_BYTES) as u64
 }
 
+fn usage(state: &State, scope: &Scope) -> ShardUsage {
+    state.document(scope, "").unwrap_or_default()
+}
+
 fn store(apply: &mut Apply<'_>, scope: &Scope, shard: &Shard) {
     apply.put_document(scope, &shard_name(&shard.stream, shard.number), shard);
 }
@@ -81,15 +122,21 @@ pub fn open(apply: &mut Apply<'_>, mut shard: Shard) {
 pub fn append(apply: &mut Apply<'_>, stream: &str, number: u32, key: &str, data: Vec<u8>) -> Option<u64> {
     let mut shard = get(apply.state, apply.scope, stream, number).filter(Shard::is_open)?;
     let lineage = apply.lineage().marks().to_vec();
-    let record =
-        ShardRecord { position: shard.next_position, arrived_at: apply.now, key: key.to_owned(), data, lineage };
+    let record = ShardRecord {
+        position: shard.next_position,
+        arrived_at: apply.now,
+        key: key.to_owned(),
+        data,
+        lineage,
+        earlier_downtime_ms: shard.downtime_ms,
+    };
     apply.put_document(apply.scope, &record_name(&shard, record.position), &record);
     shard.next_position += 1;
     shard.bytes += footprint(&record);
     shard.oldest_arrived_at.get_or_insert(apply.now);
     store(apply, apply.scope, &shard);
     trimming::trim_busy_shard(apply, shard);
-    trimming::make_room(apply, footprint(&record));
+    eviction::make_room(apply, footprint(&record));
     Some(record.position)
 }
 

@@ -38,7 +38,7 @@ pub fn unread(state: &State, scope: &Scope, stream: &str, positions: &Positions)
         let position = position.unwrap_or(shard.oldest_position);
         if shard.parents.iter().any(|parent| unfinished.binary_search(parent).is_ok()) {
             unfinished.push(shard.number);
-        } else if position < shard.next_position {
+        } else if let Some(position) = shard.first_record_from(state, scope, position) {
             unfinished.push(shard.number);
             readable.push((shard, position));
         }
@@ -95,14 +95,35 @@ impl Shard {
         state.documents_from::<ShardRecord>(scope, &prefix, &format!("{from:020}")).map(|(_, record)| record)
     }
 
-    /// The position of the first record that has arrived at this time or later, or else the next position.
+    /// The position of the first record at or after a position. A restore leaves positions without records.
+    #[must_use]
+    pub fn first_record_from(&self, state: &State, scope: &Scope, from: u64) -> Option<u64> {
+        self.records(state, scope, from).next().map(|record| record.position)
+    }
+
+    /// The time from which a record's age counts: its arrival, plus the cluster's downtime since then.
+    #[must_use]
+    pub fn ages_from(&self, record: &ShardRecord) -> Millis {
+        record.arrived_at.saturating_add_signed(self.downtime_ms - record.earlier_downtime_ms)
+    }
+
+    /// The position from which all records have arrived at this time or later.
     #[must_use]
     pub fn position_at(&self, state: &State, scope: &Scope, time: Millis) -> u64 {
+        self.bisect(time, |position| self.records(state, scope, position).next())
+    }
+
+    /// Like [`Self::position_at`], for entries before [`crate::SCHEMA_FAIR_STORES`]. After a restore, the result can be too early.
+    #[must_use]
+    pub fn consecutive_position_at(&self, state: &State, scope: &Scope, time: Millis) -> u64 {
+        self.bisect(time, |position| state.document(scope, &record_name(self, position)))
+    }
+
+    fn bisect(&self, time: Millis, record_at: impl Fn(u64) -> Option<ShardRecord>) -> u64 {
         let mut range = self.oldest_position..self.next_position;
         while !range.is_empty() {
             let middle = u64::midpoint(range.start, range.end);
-            let record = state.document::<ShardRecord>(scope, &record_name(self, middle));
-            if record.is_some_and(|record| record.arrived_at < time) {
+            if record_at(middle).is_some_and(|record| record.arrived_at < time) {
                 range.start = middle + 1;
             } else {
                 range.end = middle;

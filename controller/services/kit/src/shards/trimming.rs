@@ -1,29 +1,28 @@
-//! Retention, and the bound on the memory of all streams. At the bound the largest shard loses its oldest records. Refusing new records
-//! instead would stop a table's writes until a day's retention had passed, because reading a stream frees nothing.
+//! Retention. It counts running time, because the consumers can't read while the cluster is down.
 
 use drydock_state::Answer;
 use prost::Message as _;
 
-use super::{Shard, ShardRecord, footprint, get, record_name, shard_name, store};
-use crate::proto::state::{ShardUsage, TrimShard};
+use super::{Shard, ShardRecord, footprint, get, losses, record_name, shard_name, store, usage};
+use crate::proto::state::TrimShard;
 use crate::{
-    Apply, AwsError, Call, Integration, Millis, Next, PROBLEM_SHOWN_MS, Query, Scope, ServiceProblem, State, Timed,
-    apply_message,
+    Apply, AwsError, Call, Millis, Next, Query, SCHEMA_FAIR_STORES, Scope, State, StreamConsumer, Timed, apply_message,
 };
 
-/// Bytes of the records of all streams in a cluster.
-pub const BYTES_MAX: u64 = 256 * 1_024 * 1_024;
-/// Bytes that one eviction frees, so that only few appends search for the largest shard.
-const EVICTED_BYTES: u64 = 1_024 * 1_024;
 /// Bytes of expired records that one entry discards. The timer then asks again.
 const TRIMMED_BYTES_MAX: u64 = 4 * 1_024 * 1_024;
 /// Expired records stay for up to this time, so that a shard needs at most one entry for them in this time.
 const TRIM_DELAY_MS: Millis = 60_000;
+/// Until an upgrade has ended, a shorter downtime may count towards retention. After a longer one, consumers get at least this time.
+const GRACE_MS: Millis = 3_600_000;
 
 pub(super) const TRIM: &str = "/drydock.shards/Trim";
 
-fn usage(state: &State, scope: &Scope) -> ShardUsage {
-    state.document(scope, "").unwrap_or_default()
+/// The records that have left a shard.
+#[derive(Default)]
+pub(super) struct Discarded {
+    pub(super) positions: Vec<u64>,
+    pub(super) bytes: u64,
 }
 
 /// Discards the oldest records while `condition` holds for the record and the bytes that were freed before it.
@@ -32,49 +31,29 @@ pub(super) fn discard_while(
     scope: &Scope,
     shard: &mut Shard,
     condition: &dyn Fn(&ShardRecord, u64) -> bool,
-) {
-    let mut freed = 0;
+) -> Discarded {
+    let mut discarded = Discarded::default();
     loop {
         let oldest = shard.records(apply.state, scope, shard.oldest_position).next();
         shard.oldest_arrived_at = oldest.as_ref().map(|record| record.arrived_at);
-        let Some(record) = oldest.filter(|record| condition(record, freed)) else { break };
+        shard.downtime_since_oldest_ms =
+            oldest.as_ref().map_or(0, |record| shard.downtime_ms - record.earlier_downtime_ms);
+        let Some(record) = oldest.filter(|record| condition(record, discarded.bytes)) else { break };
         apply.remove_document::<ShardRecord>(scope, &record_name(shard, record.position));
         shard.oldest_position = record.position + 1;
-        freed += footprint(&record);
+        discarded.positions.push(record.position);
+        discarded.bytes += footprint(&record);
     }
     // An empty shard frees all its bytes even if a record couldn't be decoded, so eviction always makes progress.
-    let freed = if shard.oldest_arrived_at.is_none() { shard.bytes } else { freed };
-    shard.bytes -= freed;
+    if shard.oldest_arrived_at.is_none() {
+        discarded.bytes = shard.bytes;
+    }
+    shard.bytes -= discarded.bytes;
     store(apply, scope, shard);
     let mut usage = usage(apply.state, scope);
-    usage.bytes = usage.bytes.saturating_sub(freed);
+    usage.bytes = usage.bytes.saturating_sub(discarded.bytes);
     apply.put_document(scope, "", &usage);
-}
-
-/// Counts the bytes of a new record, and evicts old records until the bound holds again.
-pub(super) fn make_room(apply: &mut Apply<'_>, bytes: u64) {
-    let mut own_usage = usage(apply.state, apply.scope);
-    own_usage.bytes += bytes;
-    apply.put_document(apply.scope, "", &own_usage);
-    while total_bytes(apply.state) > BYTES_MAX {
-        let Some((scope, mut shard)) = largest_shard(apply.state) else { break };
-        discard_while(apply, &scope, &mut shard, &|_, freed| freed < EVICTED_BYTES);
-        let usage =
-            ShardUsage { evicted_stream: shard.stream, evicted_at: Some(apply.now), ..usage(apply.state, &scope) };
-        apply.put_document(&scope, "", &usage);
-    }
-}
-
-fn total_bytes(state: &State) -> u64 {
-    state.scopes().map(|scope| usage(state, scope).bytes).sum()
-}
-
-fn largest_shard(state: &State) -> Option<(Scope, Shard)> {
-    let shards = state
-        .scopes()
-        .flat_map(|scope| state.documents::<Shard>(scope, "").into_iter().map(move |shard| (scope, shard)));
-    let (scope, shard) = shards.max_by_key(|(_, shard)| shard.bytes)?;
-    (shard.bytes > 0).then(|| (Scope::clone(scope), shard))
+    discarded
 }
 
 pub(super) fn apply_trim(apply: &mut Apply<'_>, request: &[u8]) -> Answer {
@@ -88,48 +67,82 @@ pub(super) fn apply_trim(apply: &mut Apply<'_>, request: &[u8]) -> Answer {
 
 /// Each append outdates the call of the shard's timer, so appends trim the shard before that call is due.
 pub(super) fn trim_busy_shard(apply: &mut Apply<'_>, shard: Shard) {
-    if shard.oldest_arrived_at.is_some_and(|at| at + shard.retention_ms < apply.now) {
+    if shard.oldest_expires_at().is_some_and(|at| at < apply.now) {
         trim(apply, shard);
     }
 }
 
 fn trim(apply: &mut Apply<'_>, mut shard: Shard) {
     let horizon = apply.now.saturating_sub(shard.retention_ms);
-    discard_while(apply, apply.scope, &mut shard, &|record, freed| {
-        record.arrived_at <= horizon && freed < TRIMMED_BYTES_MAX
+    let before = shard.clone();
+    let expired = discard_while(apply, apply.scope, &mut shard, &|record, freed| {
+        before.ages_from(record) <= horizon && freed < TRIMMED_BYTES_MAX
     });
-    if shard.oldest_arrived_at.is_none() && shard.closed_at.is_some_and(|closed_at| closed_at <= horizon) {
+    if apply.schema >= SCHEMA_FAIR_STORES {
+        for consumer in shard.consumers(apply.state, apply.scope) {
+            let next = before.position_of_consumer(&consumer);
+            let unread = expired.positions.iter().filter(|position| **position >= next).count();
+            losses::note(apply, apply.scope, &shard.stream, Some(consumer.arn), unread);
+        }
+    }
+    if shard.oldest_arrived_at.is_none() && shard.removed_at().is_some_and(|at| at <= apply.now) {
         apply.remove_document::<Shard>(apply.scope, &shard_name(&shard.stream, shard.number));
+    }
+}
+
+/// Whether records would be lost if the clock were set from `now` to `to` by an entry that counts downtime towards their age.
+#[must_use]
+pub fn downtime_would_lose_records(state: &State, now: Millis, to: Millis) -> bool {
+    let is_at_risk = |scope: &Scope, shard: &Shard| {
+        let expires_at = shard.oldest_expires_at().into_iter().chain(shard.unread_expires_at(state, scope)).min();
+        expires_at.is_some_and(|at| at < to + GRACE_MS)
+    };
+    to >= now + GRACE_MS
+        && state.scopes().any(|scope| state.documents::<Shard>(scope, "").iter().any(|shard| is_at_risk(scope, shard)))
+}
+
+impl Shard {
+    fn oldest_expires_at(&self) -> Option<Millis> {
+        Some(self.oldest_arrived_at?.saturating_add_signed(self.downtime_since_oldest_ms) + self.retention_ms)
+    }
+
+    fn removed_at(&self) -> Option<Millis> {
+        Some(self.closed_at?.saturating_add_signed(self.downtime_since_closing_ms) + self.retention_ms)
+    }
+
+    fn consumers(&self, state: &State, scope: &Scope) -> Vec<StreamConsumer> {
+        let services = state.integrations().into_iter();
+        services.flat_map(|service| service.stream_consumers(state, scope, &self.stream)).collect()
+    }
+
+    fn position_of_consumer(&self, consumer: &StreamConsumer) -> u64 {
+        consumer.positions.get(&self.number).copied().unwrap_or(self.oldest_position)
+    }
+
+    /// When the first record that a consumer still needs becomes too old, for the stream or for that consumer.
+    fn unread_expires_at(&self, state: &State, scope: &Scope) -> Option<Millis> {
+        let expires_at = |consumer: &StreamConsumer| {
+            let record = self.records(state, scope, self.position_of_consumer(consumer)).next()?;
+            Some(self.ages_from(&record) + consumer.age_max_ms.unwrap_or(Millis::MAX).min(self.retention_ms))
+        };
+        self.consumers(state, scope).iter().filter_map(expires_at).min()
     }
 }
 
 impl Timed for Shard {
     fn next(&self, _name: &str, query: &Query<'_>) -> Next {
-        let Some(since) = self.oldest_arrived_at.or(self.closed_at) else { return Next::Idle };
-        let due_at = since + self.retention_ms + TRIM_DELAY_MS;
+        let Some(expires_at) = self.oldest_expires_at().or_else(|| self.removed_at()) else { return Next::Idle };
+        let due_at = expires_at + TRIM_DELAY_MS;
         if query.now < due_at {
             return Next::At(due_at);
         }
+        // An entry of an earlier schema can't note the loss, and the records may only have aged during a downtime.
+        if query.state.schema() < SCHEMA_FAIR_STORES
+            && self.unread_expires_at(query.state, query.scope).is_some_and(|at| at <= query.now)
+        {
+            return Next::At(query.now + TRIM_DELAY_MS);
+        }
         let request = TrimShard { stream: self.stream.clone(), number: self.number };
         Next::Write(Call { operation: TRIM.to_owned(), request: request.encode_to_vec() })
-    }
-}
-
-/// Names recent evictions in `status`.
-pub(super) struct Evictions;
-
-impl Integration for Evictions {
-    fn problems(&self, query: &Query<'_>) -> Vec<ServiceProblem> {
-        let usage = usage(query.state, query.scope);
-        if usage.evicted_at.is_none_or(|at| at + PROBLEM_SHOWN_MS < query.now) {
-            return Vec::new();
-        }
-        let message = format!(
-            "The stream {} has lost its oldest records before the end of their retention, because all streams together hold \
-             at most {} MiB. A consumer that was behind has missed these records.",
-            usage.evicted_stream,
-            BYTES_MAX >> 20
-        );
-        vec![ServiceProblem { kind: "limit".to_owned(), message, is_fault: false, resource: None }]
     }
 }

@@ -6,7 +6,7 @@ pub(crate) mod settings;
 mod trigger;
 
 use drydock_kit::shards::{self, Shard};
-use drydock_kit::{Apply, AwsError, Call, Document, Scope, State};
+use drydock_kit::{Apply, AwsError, Call, Document, Millis, Scope, State, StreamConsumer};
 use drydock_state::DocumentKey;
 use prost::Message as _;
 pub use records::Batch;
@@ -47,8 +47,22 @@ pub fn reads_stream(state: &State, scope: &Scope, uuid: &str) -> bool {
 pub fn readers<'a>(state: &'a State, changed: &DocumentKey) -> Vec<&'a str> {
     let Some(scope) = state.scope(changed.scope).filter(|_| *changed.kind == *Shard::KIND) else { return Vec::new() };
     let Some(shard) = state.document::<Shard>(scope, &changed.name) else { return Vec::new() };
-    let sources = state.keys_from::<LambdaMapping>(scope, &shard.stream, "");
+    mappings_of(state, scope, &shard.stream)
+}
+
+fn mappings_of<'a>(state: &'a State, scope: &Scope, stream: &str) -> Vec<&'a str> {
+    let sources = state.keys_from::<LambdaMapping>(scope, stream, "");
     sources.filter(|(rest, _)| rest.is_empty() || rest.starts_with("/consumer/")).map(|(_, uuid)| uuid).collect()
+}
+
+/// The mappings of a stream. A disabled mapping counts, because it goes on from its checkpoint when it is enabled.
+pub(crate) fn consumers(state: &State, scope: &Scope, stream: &str) -> Vec<StreamConsumer> {
+    let consumer = |uuid: &str| {
+        let mapping = state.document::<LambdaMapping>(scope, uuid)?.configuration?;
+        let positions = state.document::<LambdaProgress>(scope, uuid)?.positions;
+        Some(StreamConsumer { arn: mapping.function_arn().to_owned(), positions, age_max_ms: mapping.age_max_ms() })
+    };
+    mappings_of(state, scope, stream).into_iter().filter_map(consumer).collect()
 }
 
 /// AWS's LastProcessingResult. As on AWS, a `problem` with the function shows only when a record waits.
@@ -66,6 +80,11 @@ pub(crate) fn last_result(
 }
 
 impl Configuration {
+    /// `None` for -1, which means no limit.
+    fn age_max_ms(&self) -> Option<Millis> {
+        Millis::try_from(self.maximum_record_age_in_seconds()).ok().map(|seconds| seconds * 1_000)
+    }
+
     /// The ARN that is told about discarded records.
     fn on_failure(&self) -> Option<&str> {
         self.destination_config.as_ref()?.on_failure.as_ref()?.destination.as_deref().filter(|arn| !arn.is_empty())

@@ -23,6 +23,8 @@ pub struct Batch {
 pub(super) struct Item {
     pub(super) position: u64,
     pub(super) arrived_at: Millis,
+    /// See [`Shard::ages_from`].
+    pub(super) ages_from: Millis,
     pub(super) json: String,
 }
 

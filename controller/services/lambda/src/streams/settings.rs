@@ -2,7 +2,7 @@
 
 use drydock_kit::shards::{self, Positions};
 use drydock_kit::table::read_by_name;
-use drydock_kit::{Apply, AwsError, Query, millis};
+use drydock_kit::{Apply, AwsError, Query, SCHEMA_FAIR_STORES, millis};
 use serde_json::json;
 
 use crate::configuration::{check_range, refuse_unsupported};
@@ -101,9 +101,14 @@ pub(crate) fn start(apply: &mut Apply<'_>, mapping: &Configuration) {
     let positions = match &mapping.starting_position_timestamp {
         Some(time) => {
             let shards = shards::list(apply.state, apply.scope, stream);
+            let position_at = if apply.schema >= SCHEMA_FAIR_STORES {
+                shards::Shard::position_at
+            } else {
+                shards::Shard::consecutive_position_at
+            };
             shards
                 .iter()
-                .map(|shard| (shard.number, shard.position_at(apply.state, apply.scope, millis(time))))
+                .map(|shard| (shard.number, position_at(shard, apply.state, apply.scope, millis(time))))
                 .collect()
         }
         None if mapping.starting_position() == Position::Latest => shards::ends(apply.state, apply.scope, stream),

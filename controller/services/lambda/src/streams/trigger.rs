@@ -98,8 +98,8 @@ impl Trigger {
         })
     }
 
-    fn is_too_old(&self, arrived_at: Millis, now: Millis) -> bool {
-        Millis::try_from(self.mapping.maximum_record_age_in_seconds()).is_ok_and(|age| arrived_at + age * 1_000 < now)
+    fn is_too_old(&self, ages_from: Millis, now: Millis) -> bool {
+        self.mapping.age_max_ms().is_some_and(|age| ages_from + age < now)
     }
 
     /// Decides about one of the [`Self::unread`] shards.
@@ -114,7 +114,7 @@ impl Trigger {
         }
         let batch = self.gather(query, shard, from..retries.ends.last().copied().unwrap_or(u64::MAX));
         let Some(first) = batch.items.first() else { return Plan::Pass(batch) };
-        if self.is_too_old(first.arrived_at, query.now) || first.json.len() > BATCH_BYTES_MAX {
+        if self.is_too_old(first.ages_from, query.now) || first.json.len() > BATCH_BYTES_MAX {
             return Plan::Pass(batch);
         }
         let has_room = batch.items.len() < self.size() && batch.end == batch.shard.next_position;
@@ -143,9 +143,10 @@ impl Trigger {
                 item.filter(|item| record.arrived_at >= starts_at && records::matches(&filters, item, &record.data));
             let json = item.as_ref().map(Value::to_string);
             bytes += json.as_ref().map_or(0, |json| json.len() + 1);
-            let is_too_old = self.is_too_old(record.arrived_at, query.now);
+            let ages_from = batch.shard.ages_from(&record);
+            let is_too_old = self.is_too_old(ages_from, query.now);
             let fits =
-                |first: &Item| bytes <= BATCH_BYTES_MAX && self.is_too_old(first.arrived_at, query.now) == is_too_old;
+                |first: &Item| bytes <= BATCH_BYTES_MAX && self.is_too_old(first.ages_from, query.now) == is_too_old;
             let is_full = batch.items.len() == self.size()
                 || examined == EXAMINED_RECORDS_MAX
                 || examined_bytes > EXAMINED_BYTES_MAX;
@@ -155,7 +156,7 @@ impl Trigger {
             }
             examined_bytes += record.data.len();
             let Some(json) = json else { continue };
-            batch.items.push(Item { position: record.position, arrived_at: record.arrived_at, json });
+            batch.items.push(Item { position: record.position, arrived_at: record.arrived_at, ages_from, json });
             if record.lineage.len() > batch.lineage.len() {
                 batch.lineage = record.lineage;
             }
@@ -213,7 +214,7 @@ impl Trigger {
     fn failure(&self, batch: &Batch, attempt: &Attempt, invocations: u32, now: Millis) -> Option<String> {
         let condition = match attempt.reply {
             Some(_) => "RetryAttemptsExhausted",
-            None if self.is_too_old(batch.items.first()?.arrived_at, now) => "RecordAgeExceeded",
+            None if self.is_too_old(batch.items.first()?.ages_from, now) => "RecordAgeExceeded",
             None => "MaximumPayloadSizeExceeded",
         };
         let (field, location) = batch.location()?;

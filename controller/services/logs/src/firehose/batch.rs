@@ -74,9 +74,10 @@ pub fn due_at(state: &State, scope: &Scope, progress: &FirehoseProgress) -> Opti
     let plan = Plan::find(state, scope, &progress.name)?.ok()?;
     // The mean size of a shard's records saves reading them all.
     let sizes = unread.iter().map(|(shard, from)| {
-        shard.bytes * (shard.next_position - from) / (shard.next_position - shard.oldest_position)
+        u128::from(shard.bytes) * u128::from(shard.next_position - from)
+            / u128::from(shard.next_position - shard.oldest_position)
     });
-    let is_full = sizes.sum::<u64>() >= plan.buffer_bytes.min(BATCH_BYTES_MAX);
+    let is_full = sizes.sum::<u128>() >= u128::from(plan.buffer_bytes.min(BATCH_BYTES_MAX));
     Some(if is_full { arrived_at } else { arrived_at + plan.interval_ms })
 }
 

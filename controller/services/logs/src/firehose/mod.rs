@@ -20,7 +20,7 @@ use drydock_state::query::catalog::Entry;
 pub use objects::Object;
 pub use plan::{Plan, Search, Transformer};
 pub use records::progress;
-pub(crate) use records::{CHECKPOINT, checkpoint};
+pub(crate) use records::{CHECKPOINT, checkpoint, consumers};
 pub(crate) use resource_types::TYPES;
 pub use search::Indexing;
 use serde::Deserialize;

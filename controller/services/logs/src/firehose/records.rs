@@ -6,7 +6,7 @@ use drydock_kit::shards::{self, Shard};
 use drydock_kit::table::rows::set;
 use drydock_kit::table::template::text;
 use drydock_kit::table::{Answered, Changed, Members, Records, typed};
-use drydock_kit::{Apply, AwsError, Document, Millis, Query, Scope, State, Violations, refused};
+use drydock_kit::{Apply, AwsError, Document, Keys, Millis, Query, Scope, State, StreamConsumer, Violations, refused};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -25,6 +25,17 @@ const RETENTION_MS: Millis = 24 * 3_600_000;
 
 impl Document for FirehoseProgress {
     const KIND: &'static str = "firehose:progress";
+    const KEYS: Option<Keys<Self>> = Some(|progress| vec![progress.source.clone()]);
+}
+
+/// The Firehose streams that deliver the records of a source.
+pub(crate) fn consumers(state: &State, scope: &Scope, source: &str) -> Vec<StreamConsumer> {
+    let consumer = |(name, progress): (&str, FirehoseProgress)| {
+        let stream = Records::new(&TABLE, state, scope).get(&format!("{STREAMS}{name}"))?;
+        let arn = text(&stream.members, "DeliveryStreamARN").to_owned();
+        Some(StreamConsumer { arn, positions: progress.positions, age_max_ms: None })
+    };
+    state.documents_by(scope, source).into_iter().filter_map(consumer).collect()
 }
 
 /// How far the stream with this name has delivered. `None` if there is no such stream.

@@ -245,7 +245,9 @@ impl FanOut {
         if let Some(reason) = crate::sqs::shares::lack_of_room_among(apply, endpoints) {
             return Err(refused("ThrottledException", reason));
         }
-        if requests > 0 && !outbox::has_room(apply.state, requests, request_bytes) {
+        let receivers = copies.iter().map(|(at, _)| &self.subscriptions[*at].0);
+        let owners: Vec<&str> = receivers.filter(|to| to.is_http()).map(Subscription::arn).collect();
+        if requests > 0 && !outbox::has_room_for(apply, &owners, request_bytes) {
             return Err(outbox_is_full());
         }
         Ok(copies)

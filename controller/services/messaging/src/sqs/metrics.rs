@@ -1,7 +1,7 @@
 //! The metrics of queues.
 
 use drydock_kit::table::Records;
-use drydock_kit::{Integration, Query, Reading, ServiceProblem};
+use drydock_kit::{Apply, Integration, Millis, Query, Reading, ServiceProblem};
 use drydock_state::query::component::{Category, Component};
 
 use super::store::Queue;
@@ -16,6 +16,10 @@ impl Integration for Queues {
 
     fn problems(&self, query: &Query<'_>) -> Vec<ServiceProblem> {
         super::shares::problems(query)
+    }
+
+    fn restored(&self, apply: &mut Apply<'_>, now: Millis) {
+        crate::storage::skip_lost_sequences(apply, now);
     }
 
     fn measure(&self, &Query { state, scope, now, .. }: &Query<'_>, report: &mut dyn FnMut(Reading<'_>)) {

@@ -18,10 +18,10 @@ use crate::proto::state::TableToken;
 pub const OPERATION: &str = "CommitItems";
 /// The log's name for a table's write that ends in [`Outcome::Rebind`] if its commit is outdated. Clients and timers then try again.
 pub const ATTEMPT: &str = "/drydock.dynamodb/Attempt";
+/// The same write, as one that ends an upgrade. Its items fit only into the reserve, which schema 7 lacks.
+pub(crate) const ATTEMPT_IN_RESERVE: &str = "/drydock.dynamodb/AttemptInReserve";
 const OUTDATED: &str = "TransactionConflictException";
 
-/// The memory of all items in a region. Beyond it, only writes that need no more memory are accepted.
-pub const REGION_BYTES_MAX: u64 = 256 * 1_024 * 1_024;
 /// For how long a transaction's token is valid, as on AWS.
 const TOKEN_MS: Millis = 600_000;
 /// The tokens of a region. Beyond this number, the oldest token is forgotten early.
@@ -88,29 +88,6 @@ impl Commit {
         self.token.is_some() || self.tables.values().any(|table| !table.writes.is_empty())
     }
 
-    /// Checks that the region has room for the items.
-    ///
-    /// # Errors
-    /// The commit needs more memory than it frees, and would exceed [`REGION_BYTES_MAX`].
-    pub fn check_room(&self, state: &State, scope: &Scope) -> Result<(), AwsError> {
-        let mut added = 0;
-        let mut freed = 0;
-        for table in self.tables.values() {
-            for (key, attributes) in &table.writes {
-                added += attributes.as_ref().map_or(0, |item| store::footprint(key, &item.json));
-                freed += store::item(state, scope, &table.id, key).map_or(0, |item| store::footprint(key, &item.json));
-            }
-        }
-        if added > freed && store::usage(state, scope).bytes + added - freed > REGION_BYTES_MAX {
-            let text = format!(
-                "Drydock keeps at most {} MiB of items in the tables of a region. Delete items or tables.",
-                REGION_BYTES_MAX >> 20
-            );
-            return Err(refused("ValidationException", text));
-        }
-        Ok(())
-    }
-
     fn current_tables(&self, state: &State, scope: &Scope, now: Millis) -> Option<Vec<Definition>> {
         if self.token.as_ref().is_some_and(|(token, _)| token_digest(state, scope, token, now).is_some()) {
             return None;
@@ -142,7 +119,7 @@ pub(super) fn commit_items(apply: &mut Apply<'_>, request: &Members) -> Answered
     let commit: Commit = table::typed(request)?;
     let definitions = commit.current_tables(apply.state, apply.scope, apply.now);
     let definitions = definitions.ok_or_else(|| refused(OUTDATED, "Another request has changed the items."))?;
-    commit.check_room(apply.state, apply.scope)?;
+    commit.check_room(apply.state, apply.scope, apply.schema)?;
     for (definition, table) in definitions.iter().zip(commit.tables.into_values()) {
         for (key, attributes) in table.writes {
             store::write(apply, definition, &key, attributes.map(store::Encoded::into_document), Cause::Request);

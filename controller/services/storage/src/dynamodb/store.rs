@@ -68,6 +68,12 @@ pub(super) fn footprint(key: &str, json: &str) -> u64 {
     (key.len() + json.len() + ITEM_OVERHEAD_BYTES) as u64
 }
 
+/// About the sum of the footprints of a table's items. It is lower, because AWS's size of an item leaves out the syntax of JSON.
+pub(super) fn table_bytes(state: &State, scope: &Scope, table_id: &str) -> u64 {
+    let contents = contents(state, scope, table_id);
+    contents.size + contents.items * ITEM_OVERHEAD_BYTES as u64
+}
+
 /// An item as the log carries it. The leader encodes it, so that `apply` only copies bytes.
 #[derive(Serialize, Deserialize)]
 pub struct Encoded {

@@ -46,6 +46,15 @@ pub(super) fn resolve_key(query: &Query<'_>, request: &mut Members) -> Result<()
     Ok(())
 }
 
+/// A gRPC client may omit required fields, and [`create`] would notice this one only after its first change.
+pub(super) fn screen_name(_: &Query<'_>, request: &Members) -> Result<(), AwsError> {
+    if request.contains_key("TableName") {
+        Ok(())
+    } else {
+        Err(refused(TABLE.invalid, "The field TableName is required."))
+    }
+}
+
 /// Earlier releases accept a replica and never create it, which must not pass for AWS's behaviour.
 pub(super) fn screen_replicas(query: &Query<'_>, request: &Members) -> Result<(), AwsError> {
     if query.state.settings().like_aws && !items(request, "ReplicaUpdates").is_empty() {
