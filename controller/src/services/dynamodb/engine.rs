@@ -2,31 +2,29 @@
 //! needs, and the request's changes are taken out again. No request can therefore see a write that isn't committed.
 //!
 //! An engine serves either requests that name their keys, and is empty between them, or requests that may read any item. For those it
-//! keeps a copy of each table, and follows the differences between the state's versions.
+//! keeps [`Copies`].
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use drydock_kit::{AwsError, Document as _, State};
+use drydock_kit::{AwsError, State};
 use drydock_storage::dynamodb::definition::Layout;
-use drydock_storage::dynamodb::store::{self, TableItem};
+use drydock_storage::dynamodb::store;
 use serde_json::Value;
 
+use super::copies::Copies;
 use super::database::{Database, Effect, Result, aws_error, fault, parse};
-use super::plan::{Plan, Target, alias};
+use super::plan::{Plan, Target};
 use crate::replica::view::Version;
 
 /// The tables that an engine keeps. Beyond this number it starts anew, which also drops deleted tables.
 const TABLES_MAX: usize = 512;
-/// The items that are parsed at a time while a table is copied.
-const LOADED_ITEMS_MAX: usize = 100;
 
 pub(super) struct Engine {
     database: Database,
-    /// By alias.
+    /// The tables of requests that name their keys, by alias.
     layouts: BTreeMap<String, Layout>,
-    /// The version that the copies of tables are equal to.
-    copied: Option<Arc<Version>>,
+    copies: Copies,
 }
 
 pub(super) struct Evaluation {
@@ -43,23 +41,27 @@ pub(super) struct Write {
 
 impl Engine {
     pub(super) fn new() -> Result<Self> {
-        Ok(Self { database: Database::new()?, layouts: BTreeMap::new(), copied: None })
+        Ok(Self { database: Database::new()?, layouts: BTreeMap::new(), copies: Copies::default() })
+    }
+
+    /// Does a bounded part of the work that must precede a request, and returns whether the request can be evaluated now.
+    pub(super) fn prepare(&mut self, plan: &Plan, version: &Arc<Version>) -> Result<bool> {
+        Ok(plan.is_keyed || self.copies.advance(&self.database, plan, version)?)
     }
 
     /// After an error, the engine must not be used again. A refused request is no such error.
     pub(super) fn evaluate(&mut self, plan: &Plan, version: &Arc<Version>) -> Result<Evaluation> {
         let state = &version.state;
-        if self.layouts.len() > TABLES_MAX {
+        if self.layouts.len() + self.copies.count() > TABLES_MAX {
             *self = Self::new()?;
         }
-        if !plan.is_keyed
-            && let Some(earlier) = self.copied.replace(Arc::clone(version))
-        {
-            self.follow(&earlier.state, state)?;
+        if plan.is_keyed {
+            plan.tables.iter().try_for_each(|(alias, target)| self.define(alias, &target.definition.layout))?;
+        } else {
+            self.copies.complete(&self.database, plan, version)?;
         }
         let mut borrowed = Vec::new();
         for (alias, target) in &plan.tables {
-            self.define(plan, state, alias, target)?;
             let items: Vec<String> = target.keys.iter().filter_map(|key| stored(plan, state, target, key)).collect();
             self.database.load(alias, &target.definition.layout, &items)?;
             borrowed.extend(items.into_iter().map(|item| (alias, target, item)));
@@ -80,42 +82,14 @@ impl Engine {
     }
 
     /// Creates a table that is new, or whose indexes have changed.
-    fn define(&mut self, plan: &Plan, state: &State, alias: &str, target: &Target) -> Result<()> {
-        let layout = &target.definition.layout;
+    fn define(&mut self, alias: &str, layout: &Layout) -> Result<()> {
         if self.layouts.get(alias) == Some(layout) {
             return Ok(());
         }
         if let Some(outdated) = self.layouts.insert(alias.to_owned(), layout.clone()) {
             self.database.drop_table(alias, &outdated)?;
         }
-        self.database.create_table(alias, layout)?;
-        if plan.is_keyed {
-            return Ok(());
-        }
-        let mut items = store::items(state, &plan.scope, &target.definition.table_id, "").peekable();
-        while items.peek().is_some() {
-            let batch: Vec<String> = items.by_ref().take(LOADED_ITEMS_MAX).map(|(_, item)| item.json).collect();
-            self.database.load(alias, layout, &batch)?;
-        }
-        self.database.prepare_for_scans(alias)
-    }
-
-    /// Makes the copies equal to another version, which may also be an older one.
-    fn follow(&self, copied: &State, wanted: &State) -> Result<()> {
-        let before = copied.all_documents();
-        let after = wanted.all_documents();
-        for document in after.changed_since(&before).filter(|document| *document.kind == *TableItem::KIND) {
-            let Some((table_id, key)) = store::split_name(&document.name) else { continue };
-            let alias = alias(table_id);
-            let Some(layout) = self.layouts.get(&alias) else { continue };
-            let item_in = |state: &State| store::item(state, state.scope(document.scope)?, table_id, key);
-            if let Some(item) = item_in(wanted) {
-                self.database.load(&alias, layout, &[item.json])?;
-            } else if let Some(item) = item_in(copied) {
-                self.database.remove(&alias, layout, &item.json)?;
-            }
-        }
-        Ok(())
+        self.database.create_table(alias, layout)
     }
 
     /// Takes a change out of the database, and returns it for the commit.

@@ -2,10 +2,12 @@
 //! leader. `controller/services/README.md` gives the reasons.
 
 mod checks;
+mod copies;
 mod database;
 mod engine;
 mod locks;
 mod plan;
+mod upgrade;
 mod worker;
 mod writes;
 
@@ -23,7 +25,6 @@ use prost::Message as _;
 use serde_json::{Value, json};
 use worker::Worker;
 
-use crate::membership::upgrade::UPGRADE_FIRST;
 use crate::replica::view::Version;
 use crate::requests::caller::Caller;
 use crate::requests::errors::ApiError;
@@ -65,19 +66,10 @@ fn respond(request: &Request, json: String) -> Result<Response, ApiError> {
     request.decode_response(&recorded::Answer { json }.encode_to_vec()).map_err(|_| unexpected(request.name().1))
 }
 
-/// Whether the engine serves a request. An operation that earlier releases lack ends an upgrade.
-async fn needs_engine(host: &dyn Host, request: &Request) -> Result<bool, ApiError> {
+/// Whether the engine serves a request.
+fn needs_engine(host: &dyn Host, request: &Request) -> bool {
     let operation = request.name().1;
-    if !access::is_about_items(operation) {
-        return Ok(false);
-    }
-    if host.schema() < SCHEMA_KEPT_DATA {
-        if RELEASED.contains(&operation) {
-            return Ok(false);
-        }
-        host.try_to_finish_upgrade().await?;
-    }
-    if host.schema() < SCHEMA_KEPT_DATA { Err(ApiError::Unavailable(UPGRADE_FIRST.to_owned())) } else { Ok(true) }
+    access::is_about_items(operation) && (host.schema() >= SCHEMA_KEPT_DATA || !RELEASED.contains(&operation))
 }
 
 /// Works on this many bytes of JSON. Megabytes would keep an async thread from the controllers' heartbeats.
@@ -129,8 +121,11 @@ impl DynamoDb {
     ) -> Result<Option<Response>, ApiError> {
         // A lock must never be read from an old state, even while there is no leader.
         host.read_strong().await?;
-        if !needs_engine(host, request).await? {
+        if !needs_engine(host, request) {
             return Ok(None);
+        }
+        if let Some(preview) = self.preview(host, request, &caller.scope).await? {
+            return respond(request, preview.response?).map(Some);
         }
         let plan = plan(host, request, caller).await?;
         respond(request, self.evaluate(plan, host.view().now()).await?.response?).map(Some)
@@ -169,8 +164,14 @@ impl Hooks for DynamoDb {
         request: &Request,
         caller: &Caller,
     ) -> Result<Option<Response>, ApiError> {
-        if !needs_engine(host, request).await? {
+        if !needs_engine(host, request) {
             return Ok(None);
+        }
+        if let Some(preview) = self.preview(host, request, &caller.scope).await? {
+            let response = preview.response?;
+            if preview.writes.is_empty() {
+                return respond(request, response).map(Some);
+            }
         }
         respond(request, self.write(host, request, caller).await?).map(Some)
     }
@@ -185,8 +186,11 @@ impl Hooks for DynamoDb {
         request: &mut Request,
         caller: &Caller,
     ) -> Result<Option<Command>, ApiError> {
-        if !needs_engine(host, request).await? {
+        if !needs_engine(host, request) {
             return Ok(None);
+        }
+        if let Some(preview) = self.preview(host, request, &caller.scope).await? {
+            preview.response?;
         }
         self.command_for_timer(host, request, caller).await.map(Some)
     }
