@@ -408,7 +408,8 @@ type Row = (&'static str, Value, &'static str, &'static str);
 fn rows() -> Vec<Row> {
     let linux = |parameters: Value| json!({ "linuxParameters": parameters });
     vec![
-        ("shares", json!({ "cpu": 300 }), "cat $G/cpu/cpu.shares || { [ $(cat $G/cpu.weight) != 100 ] && echo 300; }", "300"),
+        // Without root, the largest container has the weight of its task.
+        ("shares", json!({ "cpu": 300 }), "case $(cat $G/cpu/cpu.shares) in 300|16384) echo set;; '') [ $(cat $G/cpu.weight) != 100 ] && echo set;; esac", "set"),
         ("quota", json!({}), "cat $G/cpu/cpu.cfs_quota_us || busybox cut -d ' ' -f 1 $G/cpu.max", "1600000"),
         ("memory", json!({ "memory": 32, "memoryReservation": 16 }),
             "cat $G/memory/memory.limit_in_bytes || cat $G/memory.max", "33554432"),

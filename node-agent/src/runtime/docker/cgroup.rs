@@ -1,6 +1,6 @@
 //! The cgroup of a task, as ECS's agent makes one: all its containers are in it and share the task's size, however many they
 //! are. The agent makes it before them and names it to Docker as their parent, which takes root on Docker's own machine;
-//! elsewhere there is none, and each container alone is bounded by the task's size (`create.rs`).
+//! elsewhere there is none, and each container alone is bounded by the task's size (`create.rs`, `cpu.rs`).
 //!
 //! Nothing is remembered: names follow from the task's id, and the limits hold while the agent is away.
 
@@ -14,17 +14,15 @@ use bollard::query_parameters::ListContainersOptionsBuilder;
 use drydock_engine::TaskSpec;
 use drydock_model::arn::short_name;
 
-use super::create::CPU_SHARES_MIN;
+use super::cpu::{self, CPU_SHARES_MAX, CPU_SHARES_MIN, CPU_UNITS_A_VCPU};
 use super::{LABEL_TASK, connection};
 
 /// Microseconds over which a CPU quota holds: 100 ms, as ECS's agent has it.
 pub(crate) const PERIOD_US: i64 = 100_000;
 /// The kernel's smallest quota.
 const QUOTA_MIN_US: i64 = 1_000;
-/// The kernel's greatest CPU shares, and the greatest weight of its cgroups version 2.
-const CPU_SHARES_MAX: i64 = 262_144;
+/// The greatest weight of cgroups version 2.
 const WEIGHT_MAX: i64 = 10_000;
-const CPU_UNITS_A_VCPU: i64 = 1_024;
 
 const ROOT: &str = "/sys/fs/cgroup";
 /// There where systemd is the machine's first process. What is in it needs no removal after a reboot.
@@ -55,17 +53,15 @@ pub(crate) enum Cgroups {
 /// What all containers of a task have together.
 struct Size {
     quota_us: Option<i64>,
-    /// Where there is no quota: those of all containers.
     cpu_shares: i64,
     memory_bytes: Option<u64>,
 }
 
 impl Size {
     fn of(task: &TaskSpec) -> Self {
-        let shares = task.containers.iter().map(|container| i64::from(container.cpu()).max(CPU_SHARES_MIN));
         Self {
-            quota_us: task.cpu_units().map(quota_us),
-            cpu_shares: shares.sum::<i64>().min(CPU_SHARES_MAX),
+            quota_us: cpu::limit(task).map(quota_us),
+            cpu_shares: cpu::shares_of_task(task),
             memory_bytes: task.memory_mib().map(|mib| mib << 20),
         }
     }
@@ -204,12 +200,10 @@ fn in_trees(root: &Path, id: &str, size: &Size) -> io::Result<()> {
     let [cpu, memory] = ["cpu", "memory"].map(|controller| root.join(controller).join(OURS).join(id));
     fs::create_dir_all(&cpu)?;
     fs::create_dir_all(&memory)?;
-    match size.quota_us {
-        Some(quota) => {
-            fs::write(cpu.join("cpu.cfs_period_us"), PERIOD_US.to_string())?;
-            fs::write(cpu.join("cpu.cfs_quota_us"), quota.to_string())?;
-        }
-        None => fs::write(cpu.join("cpu.shares"), size.cpu_shares.to_string())?,
+    fs::write(cpu.join("cpu.shares"), size.cpu_shares.to_string())?;
+    if let Some(quota) = size.quota_us {
+        fs::write(cpu.join("cpu.cfs_period_us"), PERIOD_US.to_string())?;
+        fs::write(cpu.join("cpu.cfs_quota_us"), quota.to_string())?;
     }
     if let Some(bytes) = size.memory_bytes {
         // Always so since Linux 5.11, which may not even have the file.
@@ -227,9 +221,9 @@ fn in_tree(root: &Path, id: &str, size: &Size) -> io::Result<()> {
         fs::write(parent.join("cgroup.subtree_control"), "+cpu +memory")?;
     }
     fs::create_dir_all(&task)?;
-    match size.quota_us {
-        Some(quota) => fs::write(task.join("cpu.max"), format!("{quota} {PERIOD_US}"))?,
-        None => fs::write(task.join("cpu.weight"), size.weight().to_string())?,
+    fs::write(task.join("cpu.weight"), size.weight().to_string())?;
+    if let Some(quota) = size.quota_us {
+        fs::write(task.join("cpu.max"), format!("{quota} {PERIOD_US}"))?;
     }
     size.memory_bytes.map_or(Ok(()), |bytes| fs::write(task.join("memory.max"), bytes.to_string()))
 }
@@ -240,15 +234,18 @@ fn slice(id: &str) -> String {
 
 /// The unit file of a slice. systemd reads one that is new without being told.
 fn unit(size: &Size) -> String {
-    let cpu = match size.quota_us {
+    let weight = size.weight();
+    let quota = match size.quota_us {
         Some(quota) => {
             let hundredths = quota * 10_000 / PERIOD_US;
             format!("CPUQuota={}.{:02}%\nCPUQuotaPeriodSec=100ms\n", hundredths / 100, hundredths % 100)
         }
-        None => format!("CPUWeight={}\n", size.weight()),
+        None => String::new(),
     };
     let memory = size.memory_bytes.map(|bytes| format!("MemoryMax={bytes}\n")).unwrap_or_default();
-    format!("[Unit]\nDescription=A task of Drydock\nStopWhenUnneeded=yes\n\n[Slice]\n{cpu}{memory}")
+    format!(
+        "[Unit]\nDescription=A task of Drydock\nStopWhenUnneeded=yes\n\n[Slice]\nCPUWeight={weight}\n{quota}{memory}"
+    )
 }
 
 #[cfg(test)]
@@ -291,6 +288,7 @@ mod tests {
                 "/drydock/abc",
                 &sized,
                 &[
+                    ("cpu/drydock/abc/cpu.shares", "384"),
                     ("cpu/drydock/abc/cpu.cfs_quota_us", "37500"),
                     ("cpu/drydock/abc/cpu.cfs_period_us", "100000"),
                     ("memory/drydock/abc/memory.limit_in_bytes", "104857600"),
@@ -304,6 +302,7 @@ mod tests {
                 &[
                     ("cgroup.subtree_control", "+cpu +memory"),
                     ("drydock/cgroup.subtree_control", "+cpu +memory"),
+                    ("drydock/abc/cpu.weight", "15"),
                     ("drydock/abc/cpu.max", "37500 100000"),
                     ("drydock/abc/memory.max", "104857600"),
                 ],
@@ -315,7 +314,7 @@ mod tests {
                 &sized,
                 &[(
                     "drydock-abc.slice",
-                    "[Unit]\nDescription=A task of Drydock\nStopWhenUnneeded=yes\n\n[Slice]\nCPUQuota=37.50%\n\
+                    "[Unit]\nDescription=A task of Drydock\nStopWhenUnneeded=yes\n\n[Slice]\nCPUWeight=15\nCPUQuota=37.50%\n\
                      CPUQuotaPeriodSec=100ms\nMemoryMax=104857600\n",
                 )],
             ),

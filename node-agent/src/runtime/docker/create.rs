@@ -14,15 +14,16 @@ use drydock_proto::json::WireEnum as _;
 
 use super::{
     LABEL_CLUSTER, LABEL_CONTAINER, LABEL_FAMILY, LABEL_HOST_PORTS, LABEL_INSTANCE, LABEL_PORT_RANGES, LABEL_REVISION,
-    LABEL_TASK, PAUSE, cgroup, failed, forwards, gpu, initialization, linux, log_driver, ports, volume,
+    LABEL_TASK, PAUSE, cgroup, cpu, failed, forwards, gpu, initialization, linux, log_driver, ports, volume,
 };
 use crate::config::DockerConfig;
 use crate::endpoint::marks::{self, Ids};
 use crate::helper::service_connect;
 
 pub(crate) const MIB: i64 = 1_024 * 1_024;
-/// Docker's smallest CPU share and ECS's smallest memory (rule 2.1).
-pub(crate) const CPU_SHARES_MIN: i64 = 2;
+/// Under `drydock dev`, a health check gets at least this many seconds, because builds compete with it for the processors.
+const LOCAL_HEALTH_TIMEOUT_MIN: i32 = 30;
+/// ECS's smallest memory (rule 2.1).
 const MEMORY_MIN_MIB: i64 = 6;
 /// Open files of a Fargate container that says nothing about them, by both limits (rule 2.2).
 const FARGATE_NOFILE: i64 = 65_535;
@@ -124,7 +125,7 @@ pub(crate) fn body(
         user: definition.user.clone(),
         hostname: definition.hostname.clone().filter(|_| mode != NetworkMode::Awsvpc),
         labels: Some(all_labels),
-        healthcheck: definition.health_check.as_ref().map(health),
+        healthcheck: definition.health_check.as_ref().map(|check| health(check, &spec.task)),
         tty: definition.pseudo_terminal,
         open_stdin: definition.interactive,
         network_disabled: definition.disable_networking,
@@ -193,10 +194,10 @@ fn host(spec: &ContainerSpec, settings: &DockerConfig) -> Result<HostConfig, Run
     let memory = definition.memory.map(i64::from).or_else(|| task.memory_mib().and_then(|mib| i64::try_from(mib).ok()));
     let (mounts, binds) = volume::mounts(settings, spec)?;
     let mut host = HostConfig {
-        cpu_shares: Some(i64::from(definition.cpu()).max(CPU_SHARES_MIN)),
+        cpu_shares: Some(cpu::shares_within_task(definition)),
         // Those of the whole task, which its cgroup holds for all of them together where it has one (`cgroup.rs`).
-        cpu_period: task.cpu_units().map(|_| cgroup::PERIOD_US),
-        cpu_quota: task.cpu_units().map(cgroup::quota_us),
+        cpu_period: cpu::limit(task).map(|_| cgroup::PERIOD_US),
+        cpu_quota: cpu::limit(task).map(cgroup::quota_us),
         memory: memory.map(|mib| mib.max(MEMORY_MIN_MIB) * MIB),
         memory_reservation: definition.memory_reservation.map(|mib| i64::from(mib).max(MEMORY_MIN_MIB) * MIB),
         network_mode: Some(match mode {
@@ -276,13 +277,14 @@ pub(crate) fn sysctls(definition: &ContainerDefinition, own_network: bool) -> Ha
 }
 
 /// No start period where none is given (rule 2.1).
-fn health(check: &HealthCheck) -> HealthConfig {
+fn health(check: &HealthCheck, task: &TaskSpec) -> HealthConfig {
+    let timeout = check.timeout.unwrap_or(HEALTH_TIMEOUT);
     let nanos = |seconds: i32| Some(i64::from(seconds) * NANOS_A_SECOND);
     let interval = nanos(check.interval.unwrap_or(HEALTH_INTERVAL));
     HealthConfig {
         test: Some(check.command.clone()),
         interval,
-        timeout: nanos(check.timeout.unwrap_or(HEALTH_TIMEOUT)),
+        timeout: nanos(if cpu::is_relaxed(task) { timeout.max(LOCAL_HEALTH_TIMEOUT_MIN) } else { timeout }),
         retries: Some(i64::from(check.retries.unwrap_or(HEALTH_RETRIES))),
         start_period: check.start_period.and_then(nanos),
         // Since version 25, Docker would otherwise check every five seconds during the start period.

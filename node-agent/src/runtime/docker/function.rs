@@ -14,8 +14,6 @@ use crate::functions::{Environments, SOCKET_FOLDER};
 
 /// Marks an environment. Its value names the folders that the container mounts.
 const LABEL: &str = "drydock.function";
-/// On AWS, a function with this much memory gets one vCPU.
-const MIB_PER_VCPU: i64 = 1_769;
 
 fn environment<'a>(
     runtime: &'a DockerRuntime,
@@ -74,8 +72,6 @@ pub(super) async fn set_up(
     }
     body.entrypoint = Some(prepared.command(&["function-runner", "--"]));
     body.labels.get_or_insert_default().insert(LABEL.to_owned(), prepared.names());
-    let host = body.host_config.get_or_insert_default();
-    host.cpu_shares = Some(i64::from(launch.memory_mib) * 1_024 / MIB_PER_VCPU);
     mount(body, prepared.mounts().chain([(&*socket, SOCKET_FOLDER)]));
     Ok(())
 }

@@ -28,6 +28,7 @@ pub(crate) mod cache;
 pub(crate) mod cgroup;
 pub(crate) mod connection;
 pub mod context;
+mod cpu;
 mod create;
 mod database;
 pub(crate) mod ebs;
@@ -468,7 +469,7 @@ impl ContainerRuntime for DockerRuntime {
         function::set_up(self, spec, &mut body).await?;
         volume::create(self, spec).await?;
         let _turn = Box::pin(ebs::attach(self, &spec.task, &mut body)).await?;
-        body.host_config.get_or_insert_default().cgroup_parent = self.cgroups.provide(&spec.task);
+        cpu::place(spec, self.cgroups.provide(&spec.task), body.host_config.get_or_insert_default());
         let made = self.create_named(&create::name(&spec.task, spec.name()), spec.task.task_arn(), body).await?;
         self.observe(&made.id).await
     }
