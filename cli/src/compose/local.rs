@@ -61,6 +61,7 @@ pub(super) fn plan(project: &Project, folder: &Path) -> Result<Plan, Failure> {
         rules,
         ports,
         setup: Vec::new(),
+        outside: Default::default(),
         notes: notes.lines(),
     })
 }
@@ -89,8 +90,10 @@ fn file_of(project: &Project, kind: &str, name: &str, source: &FileSource) -> Re
         // Docker would create a folder in its place.
         FileSource { file: Some(file), .. } => format!("needs the file {}, which doesn't exist", file.display()),
         FileSource { content: Some(text), .. } => {
+            // Two worktrees have the same name, and may have different secrets.
+            let digest = drydock_cloudformation::Artifact::key_for(project.folder.as_os_str().as_encoded_bytes());
             let folder = crate::up::layout::default_path()?.with_file_name("compose").join(&project.name);
-            let file = folder.join(format!("{kind}-{name}"));
+            let file = folder.join(format!("{digest:.8}-{kind}-{name}"));
             write_private(&folder, &file, text).map_err(Failure::system(format!("can't write {}", file.display())))?;
             return Ok(file);
         }

@@ -184,6 +184,7 @@ mod tests {
             }],
             ports: Vec::new(),
             setup: Vec::new(),
+            outside: Default::default(),
             notes: Vec::new(),
         }
     }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use drydock_proto::control::LocalRule;
+use drydock_proto::control::{LocalRule, OutsidePolicy};
 
 /// A project.
 #[derive(Debug, Clone, PartialEq)]
@@ -24,6 +24,8 @@ pub struct Plan {
     pub ports: Vec<Port>,
     /// Commands that run once in each cluster, after the first deployment.
     pub setup: Vec<SetupCommand>,
+    /// What may reach other machines.
+    pub outside: Outside,
     /// What the user should know, such as the settings of a Compose file that have no equivalent.
     pub notes: Vec<String>,
 }
@@ -39,6 +41,15 @@ impl Plan {
         self.notes.dedup();
         self
     }
+}
+
+/// What a project may do on other machines. By default, it delivers nothing there, and downloads with the user's logins.
+#[derive(Debug, Clone, PartialEq, Default)]
+pub struct Outside {
+    /// The part that the cluster enforces. Builds obey its setting for registries too.
+    pub policy: OutsidePolicy,
+    /// Terraform downloads modules and providers without the user's logins.
+    pub withholds_terraform_logins: bool,
 }
 
 /// The definition of the infrastructure.

@@ -6,6 +6,7 @@ pub mod explain;
 pub(crate) mod findings;
 pub(crate) mod interrupt;
 pub(crate) mod names;
+mod outside;
 pub(crate) mod reset;
 pub(crate) mod session_log;
 pub(crate) mod status;

@@ -1,5 +1,5 @@
 //! The HTTP client for the addresses that users name: functions of hooks, subscribers, issuers of tokens, and the collector of traces.
-//! Each request has its own connection.
+//! Each request has its own connection, and states its [`Purpose`], so that no delivery escapes a hold.
 
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
@@ -7,6 +7,7 @@ use std::time::Duration;
 use axum::body::Body;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use drydock_access::outside::Policies;
 use http::header::{AUTHORIZATION, HOST};
 use http::{Method, Request, Response, Uri};
 use hyper::body::Incoming;
@@ -19,6 +20,8 @@ use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tokio_util::either::Either;
 use tokio_util::task::AbortOnDropHandle;
+
+use super::{Host, holds};
 
 /// How long an address may take to be reached.
 const CONNECT_WAIT_MAX: Duration = Duration::from_secs(10);
@@ -37,23 +40,46 @@ pub(crate) fn tls_config(roots: RootCertStore) -> Result<ClientConfig, rustls::E
     Ok(config.with_safe_default_protocol_versions()?.with_root_certificates(roots).with_no_client_auth())
 }
 
+/// Why a request is made.
+#[derive(Clone, Copy)]
+pub(crate) enum Purpose<'a> {
+    /// It carries a resource's data, or makes its receiver act. It fails during a hold, so the sender should wait for the release first.
+    Delivery(&'a dyn Host),
+    /// It reads an issuer's public keys, and carries nothing.
+    PublicKeys,
+    /// It goes to the collector in the controller's own configuration, which no stack can change.
+    Traces,
+}
+
+/// The name or the IP address that a request connects to.
+pub(super) fn host_of(uri: &Uri) -> &str {
+    uri.host().unwrap_or_default().trim_matches(['[', ']'])
+}
+
 /// Sends a POST. The response's body can be read until the returned handle is dropped. An error completes a sentence that starts with the
 /// name of the address.
 pub(crate) async fn post(
+    purpose: Purpose<'_>,
     address: &str,
     headers: &[(&str, &str)],
     body: String,
 ) -> Result<(Response<Incoming>, AbortOnDropHandle<()>), String> {
-    send(Method::POST, address, headers, body).await
+    send(purpose, Method::POST, address, headers, body).await
 }
 
 /// Like [`post`], with any method.
 pub(crate) async fn send(
+    purpose: Purpose<'_>,
     method: Method,
     address: &str,
     headers: &[(&str, &str)],
     body: String,
 ) -> Result<(Response<Incoming>, AbortOnDropHandle<()>), String> {
+    if let Purpose::Delivery(controller) = purpose
+        && holds::held_host(&Policies::of(&controller.view().now().state), address).is_some()
+    {
+        return Err("is on a host that drydock.yaml doesn't allow".to_owned());
+    }
     let uri: Uri = address.parse().map_err(|error| format!("has no valid address: {error}"))?;
     let authority = uri.authority().ok_or("has an address without a host")?.as_str();
     let (credentials, authority) = authority.rsplit_once('@').unwrap_or(("", authority));
@@ -66,7 +92,7 @@ pub(crate) async fn send(
     }
     let request = request.body(Body::from(body)).map_err(|error| format!("has no valid address: {error}"))?;
 
-    let (host, is_tls) = (uri.host().unwrap_or_default().trim_matches(['[', ']']), uri.scheme_str() == Some("https"));
+    let (host, is_tls) = (host_of(&uri), uri.scheme_str() == Some("https"));
     // Not every resolver knows the names under `localhost`.
     let destination = if drydock_model::published::is_application_host(host) && host.ends_with(".localhost") {
         "127.0.0.1"

@@ -10,6 +10,7 @@ mod databases;
 pub(crate) mod dynamodb;
 mod ec2;
 pub(crate) mod elb;
+pub(crate) mod holds;
 mod hooks;
 mod host;
 pub(crate) mod http;
@@ -17,7 +18,7 @@ mod kms;
 pub(crate) mod lambda;
 pub(crate) mod logs;
 mod messaging;
-mod outbox;
+pub(crate) mod outbox;
 mod parameters;
 pub(crate) mod parts;
 pub(crate) mod restrictions;
@@ -41,6 +42,7 @@ pub(crate) struct Services {
     pub(crate) functions: lambda::Functions,
     pub(crate) traces: traces::Traces,
     pub(crate) like_aws: crate::like_aws::LikeAws,
+    holds: holds::Waiters,
     logs: logs::Logs,
     dynamodb: dynamodb::DynamoDb,
     kms: kms::Kms,

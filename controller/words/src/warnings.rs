@@ -1,11 +1,21 @@
 //! Sentences about recorded resources and edges, and the warnings of controllers that are too old to have findings.
 
 use drydock_proto::control::{
-    ExplainServiceResponse, MissingPermission, MissingRule, NamedGroup, RecordedDependency, RecordedSummary,
-    SplitFileSystem,
+    ExplainServiceResponse, HeldTraffic, MissingPermission, MissingRule, NamedGroup, RecordedDependency,
+    RecordedSummary, SplitFileSystem,
 };
 
 use crate::findings::{self, Detail};
+
+/// Says what is held, and how to release it.
+#[must_use]
+pub fn held(traffic: &HeldTraffic) -> String {
+    let HeldTraffic { host, sender, projects } = traffic;
+    format!(
+        "Traffic from {sender} to {host} is held. To send it, add the host to `outside.allow` in the drydock.yaml of {}.",
+        projects.join(" and ")
+    )
+}
 
 /// All warnings about a service. Each follows the service's name, and has no full stop.
 #[must_use]

@@ -224,8 +224,9 @@ fn for_cluster(context: &Context, status: &StatusResponse, artifact: &Artifact) 
 }
 
 /// Runs Docker's own command, which knows the user's builders and logins.
-async fn docker(folder: &Path, arguments: &[String]) -> Result<(), Failure> {
+async fn docker(wanted: &Wanted, folder: &Path, arguments: &[String]) -> Result<(), Failure> {
     let mut command = tokio::process::Command::new("docker");
+    command.envs(wanted.docker_variables.iter().cloned());
     let status =
         command.args(arguments).current_dir(folder).stdin(Stdio::null()).stdout(std::io::stderr()).status().await;
     match status.map_err(|error| {
@@ -298,8 +299,8 @@ async fn push_images(wanted: &Wanted) -> Result<(), Failure> {
             .ok_or_else(|| Failure::Other("the controller has no AWS port, and therefore no registry".to_owned()))?
             .1;
         let pushed = format!("{}/{}", host.trim_end_matches('/'), image.path);
-        docker(&image.folder, &build_arguments(image, &pushed)).await?;
-        docker(&image.folder, &["push".to_owned(), pushed]).await?;
+        docker(wanted, &image.folder, &build_arguments(image, &pushed)).await?;
+        docker(wanted, &image.folder, &["push".to_owned(), pushed]).await?;
     }
     Ok(())
 }

@@ -1,6 +1,7 @@
 //! Turns the command line into the stacks that it asks for.
 
 use std::collections::BTreeMap;
+use std::ffi::OsString;
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
@@ -71,6 +72,8 @@ pub(crate) struct Wanted {
     /// The paths of those templates, by the same keys.
     pub(super) paths: BTreeMap<String, String>,
     pub(super) images: Vec<Image>,
+    /// For the commands that build and push the images.
+    pub(crate) docker_variables: Vec<(&'static str, OsString)>,
     pub(super) file_assets: Vec<FileAsset>,
 }
 
@@ -157,6 +160,7 @@ impl Wanted {
             files,
             paths,
             images: Vec::new(),
+            docker_variables: Vec::new(),
             file_assets: Vec::new(),
         };
         wanted.add_nested(path, &root)?;

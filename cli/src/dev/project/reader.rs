@@ -2,11 +2,13 @@
 
 use std::path::{Path, PathBuf};
 
+use drydock_access::outside::validate;
+use drydock_proto::control::OutsidePolicy;
 use drydock_words::nearest::nearest;
 
 use super::{NAME_CHARS_MAX, Shell, file_name, resolve, shape, valid_name};
 use crate::compose;
-use crate::dev::plan::{Cdk, CloudFormation, Plan, SetupCommand, Stack, Terraform};
+use crate::dev::plan::{Cdk, CloudFormation, Outside, Plan, SetupCommand, Stack, Terraform};
 use crate::failure::Failure;
 use crate::load::Source;
 
@@ -47,7 +49,17 @@ impl Reader<'_> {
             self.check_one_service(&format!("setup[{index}].service"), &setup.service)?;
             plan.setup.push(SetupCommand { service: setup.service, command: setup.command });
         }
+        plan.outside = self.outside(&project.outside)?;
         Ok(plan)
+    }
+
+    fn outside(&self, settings: &shape::Outside) -> Result<Outside, Failure> {
+        let policy = OutsidePolicy {
+            allowed_hosts: settings.allow.iter().map(|host| host.trim_end_matches('.').to_ascii_lowercase()).collect(),
+            withholds_registry_logins: settings.registry_logins == shape::Switch::False,
+        };
+        validate(&policy).map_err(|error| self.wrong("outside.allow", &error.message))?;
+        Ok(Outside { policy, withholds_terraform_logins: settings.terraform_logins == shape::Switch::False })
     }
 
     fn new_plan(&self, name: Option<String>, stack: Stack) -> Plan {
@@ -60,6 +72,7 @@ impl Reader<'_> {
             rules: Vec::new(),
             ports: Vec::new(),
             setup: Vec::new(),
+            outside: Outside::default(),
             notes: Vec::new(),
         }
     }

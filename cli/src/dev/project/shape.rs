@@ -15,6 +15,24 @@ pub(super) struct Project {
     pub images: BTreeMap<String, Image>,
     pub services: BTreeMap<String, Service>,
     pub setup: Vec<Setup>,
+    pub outside: Outside,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Outside {
+    pub allow: Vec<String>,
+    pub registry_logins: Switch,
+    pub terraform_logins: Switch,
+}
+
+/// The file's values keep their spelling, so a boolean arrives as a word.
+#[derive(Default, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(super) enum Switch {
+    #[default]
+    True,
+    False,
 }
 
 #[derive(Default, Deserialize)]

@@ -42,6 +42,7 @@ fn expand(node: &mut Node, path: &[&str], shell: Shell<'_>) -> Result<(), Compla
         ["terraform", "var_files"]
         | ["cloudformation", "parameters", _]
         | ["compose", _]
+        | ["outside", "allow"]
         | ["images", _, "services" | "containers"]
         | ["images", _, "watch", _, "ignore"]
         | ["services", _, "env_file" | "ports" | "volumes"] => put_in_list(node),

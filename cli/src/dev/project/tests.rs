@@ -241,3 +241,16 @@ fn a_damaged_file_gives_a_valid_plan_or_an_error_with_its_place() {
         }
     }
 }
+
+#[test]
+fn a_project_allows_only_hosts_and_switches_each_kind_of_login() {
+    let folder = Folder::with(&[("main.tf", "")]);
+    let read = |text: &str| folder.plan(&format!("terraform: .\noutside: {text}")).map(|plan| plan.outside);
+    assert_eq!(read("{registry_logins: true}"), Ok(Default::default()));
+    let outside = read("{allow: Hooks.Example., registry_logins: false}").unwrap();
+    assert_eq!(outside.policy.allowed_hosts, ["hooks.example"]);
+    assert!(outside.policy.withholds_registry_logins && !outside.withholds_terraform_logins);
+    assert!(read("{terraform_logins: false}").unwrap().withholds_terraform_logins);
+    assert!(read("{allow: ['https://hooks.example']}").unwrap_err().contains("without a scheme"));
+    assert!(read("{registry_logins: never}").unwrap_err().contains("false"));
+}

@@ -13,6 +13,7 @@ use super::tool::Runner;
 use super::{Site, files};
 use crate::commands::stack::assembly;
 use crate::commands::stack::source::{Wanted, read, wrong};
+use crate::dev::outside::docker_variables;
 use crate::dev::plan::Cdk;
 use crate::failure::Failure;
 
@@ -87,6 +88,9 @@ pub(super) async fn synthesize(app: &Cdk, site: &Site) -> Result<Vec<Wanted>, Fa
 
     screen.note("Synthesizing the CDK app.");
     let mut command = runner.command(&program, &folder, Purpose::App);
+    // The app may run Docker to bundle its assets.
+    let docker_variables = docker_variables(&site.outside, &runner.folder)?;
+    command.envs(docker_variables.iter().cloned());
     command.envs(VARIABLES).args(["synth", "--quiet", "--no-notices", "--output"]).arg(&output);
     let mut progress = Progress::new(screen, "synthesizing");
     let ending = runner.run(&mut command, |_| progress.report_if_due()).await?;
@@ -111,6 +115,9 @@ pub(super) async fn synthesize(app: &Cdk, site: &Site) -> Result<Vec<Wanted>, Fa
     let mut stacks = assembly::read(&site.context, &output, app.stack.as_deref()).await?;
     if super::simulates_containers(&site.context).await? {
         stacks.iter_mut().for_each(Wanted::skip_images);
+    }
+    for stack in &mut stacks {
+        stack.docker_variables.clone_from(&docker_variables);
     }
     Ok(stacks)
 }

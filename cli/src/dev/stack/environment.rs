@@ -14,6 +14,11 @@ const FOR_TERRAFORM: [&str; 12] =
     ["PATH", "TMPDIR", "LANG", "LC_", "TZ", "USER", "TF_VAR_", "TFENV_", "TOFUENV_", "TENV_", "ASDF_", "MISE_"];
 /// The starts of Terraform's own settings that downloads need.
 const FOR_DOWNLOADS: [&str; 4] = ["TF_CLI_CONFIG_FILE", "TF_TOKEN_", "TF_REGISTRY_", "TF_VAR_"];
+/// The starts of the names that lead through the user's network, in upper case.
+const FOR_NETWORK: [&str; 4] = ["HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY", "SSL_CERT_"];
+/// SSH finds its keys without `HOME`, and the system's settings of Git may name a keychain.
+const GIT_WITHOUT_LOGINS: [(&str, &str); 3] =
+    [("GIT_SSH_COMMAND", "false"), ("GIT_CONFIG_NOSYSTEM", "1"), ("GIT_TERMINAL_PROMPT", "0")];
 /// A CDK app inherits no variable whose name contains one of these words.
 const NOT_FOR_APPS: [&str; 12] = [
     "AWS",
@@ -38,6 +43,8 @@ const TOOLCHAINS: &str = ".asdf .bun .cache .config/mise .config/tfenv .docker .
 pub(super) enum Purpose {
     /// Terraform fetches modules and providers, with the user's network and logins for Git and registries. No provider runs.
     Download,
+    /// The same with the user's network, but without any login.
+    AnonymousDownload,
     /// Terraform runs providers.
     Terraform,
     /// The CDK runs the user's app, which may read settings of its own.
@@ -49,6 +56,9 @@ impl Purpose {
         let starts_with = |starts: &[&str]| starts.iter().any(|start| name.starts_with(start));
         match self {
             Self::Download => starts_with(&FOR_DOWNLOADS) || !starts_with(&["AWS_", "TF_", "TOFU_"]),
+            Self::AnonymousDownload => {
+                starts_with(&FOR_TERRAFORM) || FOR_NETWORK.iter().any(|start| name.to_uppercase().starts_with(start))
+            }
             Self::Terraform => starts_with(&FOR_TERRAFORM),
             Self::App => name == "CDK_DOCKER" || !NOT_FOR_APPS.iter().any(|word| name.to_uppercase().contains(word)),
         }
@@ -75,10 +85,15 @@ pub(super) fn variables(purpose: Purpose, endpoint: &Endpoint, home: &Path) -> B
         ("TF_IN_AUTOMATION", "1"),
         ("TF_INPUT", "0"),
     ];
-    if purpose != Purpose::Download {
+    if purpose == Purpose::AnonymousDownload {
+        settings.extend(GIT_WITHOUT_LOGINS);
+    }
+    if matches!(purpose, Purpose::Terraform | Purpose::App) {
         // The AWS port refuses requests for other hosts, so it is a proxy that leads nowhere else.
         settings.extend(["HTTP_PROXY", "HTTPS_PROXY", "http_proxy", "https_proxy"].map(|name| (name, url.as_str())));
         settings.extend(["NO_PROXY", "no_proxy"].map(|name| (name, endpoint.address.as_str())));
+    }
+    if purpose != Purpose::Download {
         variables.insert("HOME".into(), home.into());
     }
     variables.extend(settings.into_iter().map(|(name, value)| (name.into(), value.into())));
@@ -113,12 +128,15 @@ pub(super) fn find_program(name: &str) -> Option<PathBuf> {
 
 #[cfg(test)]
 mod tests {
-    use super::Purpose::{App, Download, Terraform};
+    use super::Purpose::{AnonymousDownload, App, Download, Terraform};
 
     #[test]
     fn no_tool_inherits_an_account_or_a_state() {
         for name in ["AWS_PROFILE", "AWS_ENDPOINT_URL_ECS", "AWS_CONTAINER_CREDENTIALS_FULL_URI", "AWS_ROLE_ARN"] {
-            assert!([App, Download, Terraform].iter().all(|purpose| !purpose.inherits(name)), "{name}");
+            assert!(
+                [AnonymousDownload, App, Download, Terraform].iter().all(|purpose| !purpose.inherits(name)),
+                "{name}"
+            );
         }
         for name in ["TF_CLI_ARGS_init", "TF_DATA_DIR", "TF_WORKSPACE", "TF_REATTACH_PROVIDERS", "TF_ENCRYPTION"] {
             assert!(!Download.inherits(name) && !Terraform.inherits(name), "{name}");
@@ -126,6 +144,10 @@ mod tests {
         for name in ["TF_TOKEN_example_com", "https_proxy", "GITHUB_TOKEN"] {
             assert!(Download.inherits(name) && !Terraform.inherits(name) && !App.inherits(name), "{name}");
         }
+        for name in ["TF_TOKEN_example_com", "TF_CLI_CONFIG_FILE", "GITHUB_TOKEN", "SSH_AUTH_SOCK"] {
+            assert!(!AnonymousDownload.inherits(name), "{name}");
+        }
+        assert!(AnonymousDownload.inherits("https_proxy") && AnonymousDownload.inherits("PATH"));
         assert!(App.inherits("STAGE") && Terraform.inherits("TF_VAR_stage"));
     }
 }

@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 
 use drydock_proto::ecs::{ListContainerInstancesRequest, Service};
 
-use super::plan::{Stack, Terraform};
+use super::plan::{Outside, Stack, Terraform};
 use crate::client::Kind;
 use crate::commands::stack::source::Wanted;
 use crate::commands::{Context, pages};
@@ -31,6 +31,8 @@ pub struct Site {
     pub project: String,
     /// The project's folder.
     pub project_folder: PathBuf,
+    /// The logins that the tools may use.
+    pub outside: Outside,
     /// A private folder for this project in this cluster. The caches of all projects are two levels above it.
     pub state_folder: PathBuf,
 }

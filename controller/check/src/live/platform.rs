@@ -12,8 +12,8 @@ use serde::Deserialize;
 use serde_json::json;
 
 use super::rules::{
-    AGENT_DISCONNECTED, EVENT_LOOP, INTERNAL_FAULT, INVOCATION_FAILED, LIMIT_REACHED, ONLY_RECORDED, SNAPSHOT_FAILED,
-    SPLIT_FILE_SYSTEM, TASK_NOT_PLACED,
+    AGENT_DISCONNECTED, EVENT_LOOP, INTERNAL_FAULT, INVOCATION_FAILED, LIMIT_REACHED, ONLY_RECORDED, RECORDS_LOST,
+    SNAPSHOT_FAILED, SPLIT_FILE_SYSTEM, TASK_NOT_PLACED,
 };
 use super::{Facts, List, components, service_resource, services_in};
 use crate::{Account, Draft, Unreadable};
@@ -160,6 +160,8 @@ fn of_problem(account: &Account<'_>, problem: &ServiceProblem) -> Option<Draft> 
         "permission" => return None,
         // The daemon's component has the same problem, and is joined with its cause.
         "daemon" => return None,
+        // A hold of `drydock dev` is no fault of the stack.
+        "held" => return None,
         "loop" => EVENT_LOOP
             .failing(resource, message)
             .symptom("The rule or filter fires without end, which causes charges and throttling.")
@@ -170,6 +172,9 @@ fn of_problem(account: &Account<'_>, problem: &ServiceProblem) -> Option<Draft> 
         "limit" => LIMIT_REACHED
             .found(verdict, resource, message)
             .symptom("AWS has other limits, but the backlog grows there too."),
+        drydock_kit::shards::LOSS => RECORDS_LOST
+            .found(verdict, resource, message)
+            .symptom("Unread records expire on AWS too, but none is evicted before the end of its retention."),
         _ => INTERNAL_FAULT.found(verdict, resource, message).symptom(ONLY_HERE),
     })
 }

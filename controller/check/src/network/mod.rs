@@ -8,6 +8,7 @@ mod layout;
 mod missing_rules;
 mod model;
 mod observed;
+pub mod outside;
 mod packets;
 mod party;
 pub(crate) mod passage;

@@ -5,6 +5,7 @@ mod calls;
 mod endpoints;
 mod filters;
 mod instances;
+mod outside;
 mod questions;
 mod routes;
 

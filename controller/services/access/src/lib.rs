@@ -7,6 +7,7 @@ pub mod dismissals;
 pub mod local_projects;
 pub mod masks;
 pub mod members;
+pub mod outside;
 mod passed_roles;
 pub mod permissions;
 pub mod roles;
@@ -22,8 +23,8 @@ pub mod proto {
 use std::sync::LazyLock;
 
 use drydock_kit::{
-    Actor, Apply, AwsError, Call, Document, DocumentKind, ExceptionName, Integration, SCHEMA_KEPT_DATA,
-    SCHEMA_STRICTER, Scope, Service, State, apply_message,
+    Actor, Apply, AwsError, Call, Document, DocumentKind, ExceptionName, Integration, SCHEMA_FAIR_STORES,
+    SCHEMA_KEPT_DATA, SCHEMA_STRICTER, Scope, Service, State, apply_message,
 };
 use drydock_state::Command;
 use drydock_state::row::Sealed;
@@ -43,29 +44,31 @@ static GLOBAL: LazyLock<Scope> =
     LazyLock::new(|| Scope { region: "aws-global".to_owned(), account: "drydock".to_owned() });
 
 /// The service.
-pub static SERVICE: Service =
-    Service {
-        internal: &[
-            (CHANGE, |apply, request| apply_message(apply, request, change)),
-            (dismissals::DISMISS, |apply, request| apply_message(apply, request, dismissals::dismiss)),
-            (dismissals::RESTORE, |apply, request| apply_message(apply, request, dismissals::restore)),
-            (local_projects::PUT, |apply, request| apply_message(apply, request, local_projects::put)),
-            (local_projects::DELETE, |apply, request| apply_message(apply, request, local_projects::delete)),
-        ],
-        kinds: &[
-            DocumentKind::of::<Trust>(),
-            DocumentKind::of::<MemberRow>(),
-            DocumentKind::of::<TokenGrant>(),
-            DocumentKind::of::<UserRow>(),
-            DocumentKind::of::<Denial>(),
-            DocumentKind::of::<Dismissals>(),
-            DocumentKind::of::<LocalProjectRow>(),
-        ],
-        integration: Some(&Access),
-        ..Service::new(proto::DESCRIPTORS, proto::WIRES, |write| {
-            if write == CHANGE { SCHEMA_STRICTER } else { SCHEMA_KEPT_DATA }
-        })
-    };
+pub static SERVICE: Service = Service {
+    internal: &[
+        (CHANGE, |apply, request| apply_message(apply, request, change)),
+        (dismissals::DISMISS, |apply, request| apply_message(apply, request, dismissals::dismiss)),
+        (dismissals::RESTORE, |apply, request| apply_message(apply, request, dismissals::restore)),
+        (local_projects::PUT, |apply, request| apply_message(apply, request, local_projects::put)),
+        (local_projects::DELETE, |apply, request| apply_message(apply, request, local_projects::delete)),
+        (outside::PUT, |apply, request| apply_message(apply, request, outside::put)),
+    ],
+    kinds: &[
+        DocumentKind::of::<Trust>(),
+        DocumentKind::of::<MemberRow>(),
+        DocumentKind::of::<TokenGrant>(),
+        DocumentKind::of::<UserRow>(),
+        DocumentKind::of::<Denial>(),
+        DocumentKind::of::<Dismissals>(),
+        DocumentKind::of::<LocalProjectRow>(),
+    ],
+    integration: Some(&Access),
+    ..Service::new(proto::DESCRIPTORS, proto::WIRES, |write| match write {
+        CHANGE => SCHEMA_STRICTER,
+        outside::PUT => SCHEMA_FAIR_STORES,
+        _ => SCHEMA_KEPT_DATA,
+    })
+};
 
 struct Access;
 

@@ -6,6 +6,7 @@ use drydock_proto::agent::AssignedTask;
 use drydock_proto::control::{DeleteLocalProjectRequest, LocalProject};
 use prost::Message as _;
 
+use crate::outside::Policies;
 use crate::proto::state::LocalProjectRow;
 use crate::{GLOBAL, agents, ensure};
 
@@ -63,7 +64,8 @@ pub(crate) fn put(apply: &mut Apply<'_>, project: &LocalProject) -> Result<(), A
     let refusal =
         format!("A cluster can have at most {PROJECTS_MAX} projects. Remove one with `drydock dev --destroy`.");
     ensure(others < PROJECTS_MAX, &refusal)?;
-    apply.put_document(&GLOBAL, &project.name, &LocalProjectRow { project: Some(project.clone()) });
+    let outside = apply.state.document::<LocalProjectRow>(&GLOBAL, &project.name).and_then(|row| row.outside);
+    apply.put_document(&GLOBAL, &project.name, &LocalProjectRow { project: Some(project.clone()), outside });
     Ok(())
 }
 
@@ -78,6 +80,11 @@ pub fn adapt_tasks(state: &State, assignments: &mut [AssignedTask]) {
     let projects = list(state);
     if projects.is_empty() {
         return;
+    }
+    // Functions, builds and databases pull images too.
+    let withholds_logins = Policies::of(state).withhold_registry_logins();
+    for assignment in assignments.iter_mut() {
+        assignment.withholds_registry_logins = withholds_logins;
     }
     for assignment in assignments.iter_mut().filter(|assignment| assignment.cluster != managed::CLUSTER) {
         let task = agents::task_of(state, &assignment.task_arn);

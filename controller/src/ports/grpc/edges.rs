@@ -5,6 +5,7 @@ mod invocations;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use drydock_access::outside::Policies;
 use drydock_access::{Trust, members};
 use drydock_elb::routing;
 use drydock_proto::control::control_client::ControlClient;
@@ -34,6 +35,7 @@ use crate::replica::view::Version;
 use crate::requests::caller::Caller;
 use crate::services::apigateway::issuers;
 use crate::services::apigateway::registries::Registries;
+use crate::services::holds;
 
 /// The service.
 pub(crate) struct EdgeApi {
@@ -154,6 +156,7 @@ async fn send_tables(core: &Core, takes_changes: bool, to: &mpsc::Sender<Result<
     let mut admitted = None;
     let mut registries = Registries::default();
     let mut closed_listeners = BTreeSet::new();
+    let mut policies = Policies::default();
     loop {
         newest.mark_unchanged();
         let now = core.view.now();
@@ -165,6 +168,11 @@ async fn send_tables(core: &Core, takes_changes: bool, to: &mpsc::Sender<Result<
         let closed_now = core.services.like_aws.closed_listeners(&now.state);
         if closed_now != closed_listeners {
             closed_listeners = closed_now;
+            sent = None;
+        }
+        let policies_now = Policies::of(&now.state);
+        if policies_now != policies {
+            policies = policies_now;
             sent = None;
         }
         let due = match sent.replace(Arc::clone(&now)) {
@@ -183,6 +191,7 @@ async fn send_tables(core: &Core, takes_changes: bool, to: &mpsc::Sender<Result<
                 (table.admission, table.wants_spans) =
                     (members::admission(&now.state), core.services.traces.has_collector());
             }
+            holds::omit_targets(&mut table, &policies);
             crate::like_aws::omit_listeners(&mut table, &closed_listeners);
             core.services.certificates.complete(&core.vault, &now.state, &mut table);
             let listeners = table.load_balancers.iter().flat_map(|balancer| &balancer.listeners);

@@ -3,12 +3,13 @@
 use std::sync::Arc;
 
 use drydock_access::local_projects::{self, DELETE, PUT};
+use drydock_access::outside::{self, Policies};
 use drydock_access::permissions::Permission;
-use drydock_kit::{AwsError, SCHEMA_KEPT_DATA};
+use drydock_kit::{AwsError, SCHEMA_FAIR_STORES, SCHEMA_KEPT_DATA};
 use drydock_proto::control::local_projects_server::LocalProjects;
 use drydock_proto::control::{
-    DeleteLocalProjectRequest, ListLocalProjectsRequest, ListLocalProjectsResponse, LocalProjectChanged,
-    PutLocalProjectRequest,
+    DeleteLocalProjectRequest, DescribeOutsideRequest, DescribeOutsideResponse, ListLocalProjectsRequest,
+    ListLocalProjectsResponse, LocalProjectChanged, PutLocalProjectRequest, PutOutsidePolicyRequest,
 };
 use tonic::{Request, Response, Status};
 
@@ -42,6 +43,31 @@ impl LocalProjects for LocalProjectsApi {
         let caller = self.admit(&request, "drydock:DeleteLocalProject", &request.get_ref().name)?;
         let index = Box::pin(self.core.on_leader(&caller, DELETE, request.get_ref())).await?;
         Ok(with_index(LocalProjectChanged {}, index))
+    }
+
+    async fn put_outside_policy(&self, request: Request<PutOutsidePolicyRequest>) -> Reply<LocalProjectChanged> {
+        let PutOutsidePolicyRequest { project, policy } = request.get_ref();
+        let absence = || ApiError::from(AwsError::invalid_parameter("The request must have a policy."));
+        let policy = policy.as_ref().ok_or_else(absence)?;
+        outside::validate(policy).map_err(ApiError::from)?;
+        let caller = self.admit(&request, "drydock:PutOutsidePolicy", project)?;
+        // Every run of `drydock dev` states its policy, and only a change may end an upgrade.
+        let version = self.core.read_strong().await?;
+        if Policies::of(&version.state).get(project) == Some(policy) {
+            return Ok(with_index(LocalProjectChanged {}, version.index));
+        }
+        if self.core.next_schema() < SCHEMA_FAIR_STORES && !self.core.can_finish_upgrade() {
+            return Err(Status::failed_precondition(UPGRADE_FIRST));
+        }
+        let index = Box::pin(self.core.on_leader(&caller, outside::PUT, request.get_ref())).await?;
+        Ok(with_index(LocalProjectChanged {}, index))
+    }
+
+    async fn describe_outside(&self, request: Request<DescribeOutsideRequest>) -> Reply<DescribeOutsideResponse> {
+        // The response covers all clusters, so a user who is limited to some of them may not read it.
+        let permission = Permission::on("drydock:DescribeOutside", "*");
+        self.core.authorize(&mut guard::caller(&request)?, &permission).map_err(ApiError::from)?;
+        Ok(Response::new(Box::pin(self.core.membership("DescribeOutside", request.get_ref())).await?))
     }
 
     async fn list_local_projects(

@@ -7,7 +7,7 @@ use drydock_kit::gateways::is_loopback_url;
 use http::{Method, StatusCode};
 use serde::Deserialize;
 
-use crate::services::http::send;
+use crate::services::http::{Purpose, send};
 
 /// Bytes of a discovery document or a key set. A larger document is an error.
 const DOCUMENT_BYTES_MAX: usize = 150_000;
@@ -40,7 +40,7 @@ async fn discover(issuer: &str) -> Result<Vec<u8>, String> {
 
 async fn get(url: &str) -> Result<Vec<u8>, String> {
     let headers = [("accept", "application/json"), ("user-agent", "drydock")];
-    let sent = send(Method::GET, url, &headers, String::new()).await;
+    let sent = send(Purpose::PublicKeys, Method::GET, url, &headers, String::new()).await;
     let (response, _connection) = sent.map_err(|problem| format!("{url:.256} {problem}"))?;
     if response.status() != StatusCode::OK {
         return Err(format!("{url:.256} has responded with {}", response.status()));

@@ -202,7 +202,7 @@ pub(super) fn complete(host: &dyn Host, state: &State, scope: &Scope, response: 
     super::downloads::add_location(host, response);
 }
 
-pub(super) fn open_configuration(
+pub(crate) fn open_configuration(
     host: &dyn Host,
     state: &State,
     scope: &Scope,

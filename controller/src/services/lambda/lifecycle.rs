@@ -9,7 +9,8 @@ use drydock_model::error::AwsError;
 use drydock_model::functions::{Function, check_address};
 use drydock_model::requests::deployment_configuration::HOOK_DETAILS_BYTES_MAX;
 
-use crate::services::{Host, parameters};
+use crate::services::http::{self, Purpose};
+use crate::services::{Host, holds, parameters};
 
 /// How long a Lambda function may run.
 const ANSWER_WAIT_MAX: Duration = Duration::from_mins(15);
@@ -36,7 +37,8 @@ pub(crate) async fn call(
             address
         }
     };
-    let answer = tokio::time::timeout(ANSWER_WAIT_MAX, post(&address, event)).await;
+    holds::await_release(host, "a lifecycle hook", || Some(address.clone())).await;
+    let answer = tokio::time::timeout(ANSWER_WAIT_MAX, post(host, &address, event)).await;
     answer.unwrap_or_else(|_| Err("didn't answer within 15 minutes".to_owned()))
 }
 
@@ -51,9 +53,9 @@ async fn invoke(host: &dyn Host, scope: &Scope, target: &str, event: String) -> 
     }
 }
 
-async fn post(address: &str, event: String) -> Result<Vec<u8>, String> {
+async fn post(host: &dyn Host, address: &str, event: String) -> Result<Vec<u8>, String> {
     let (answer, _connection) =
-        crate::services::http::post(address, &[("content-type", "application/json")], event).await?;
+        http::post(Purpose::Delivery(host), address, &[("content-type", "application/json")], event).await?;
     if !answer.status().is_success() {
         return Err(format!("answered with status {}", answer.status().as_u16()));
     }

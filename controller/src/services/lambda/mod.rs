@@ -2,7 +2,7 @@
 //! that environment's agent ([`agents`]). Only asynchronous events and the starts of environments enter the log. [`code`] prepares the writes of functions.
 
 pub(crate) mod agents;
-mod code;
+pub(crate) mod code;
 mod downloads;
 pub(crate) mod edges;
 mod haste;

@@ -25,8 +25,9 @@ use crate::metrics::incidents::joined;
 use crate::requests::caller::Caller;
 use crate::requests::errors::ApiError;
 use crate::requests::write::Answer;
+use crate::services::http::{self, Purpose};
 use crate::services::storage::objects::write_object;
-use crate::services::{Client, Hooks, Host};
+use crate::services::{Client, Hooks, Host, holds};
 
 /// Batches in the leader's memory. Other streams wait.
 const BATCHES_MAX: usize = 4;
@@ -152,6 +153,7 @@ impl Delivery {
     async fn run(mut self, slots: Arc<Slots>) -> String {
         let mut pause = RETRY_MIN_MS;
         loop {
+            self.await_release().await;
             let retry_slot = if self.attempts > 0 { Some(slots.retries.acquire().await) } else { None };
             let slot = slots.batches.acquire().await;
             let Some(plan) = self.plan() else { break };
@@ -164,6 +166,14 @@ impl Delivery {
             pause = (pause * 2).min(longest.max(RETRY_MIN_MS));
         }
         self.progress.id
+    }
+
+    /// A held batch takes no slot, and the hold doesn't count towards its time for retries.
+    async fn await_release(&mut self) {
+        let sender = format!("the Firehose stream {}", self.progress.name);
+        if holds::await_release(&*self.host, &sender, || self.plan()?.search.as_ref()?.bulk_url().ok()).await {
+            self.started = Instant::now();
+        }
     }
 
     async fn attempt(&mut self, plan: &Arc<Plan>) -> Result<(), String> {
@@ -257,7 +267,7 @@ impl Delivery {
         for range in self.indexing.begin(search, batch) {
             let url = search.bulk_url()?;
             let body = Indexing::request(search, batch, range.clone());
-            let response = timeout(BULK_WAIT_MAX, post_bulk(&url, body))
+            let response = timeout(BULK_WAIT_MAX, post_bulk(&*self.host, &url, body))
                 .await
                 .unwrap_or_else(|_| Err("didn't respond in time".to_owned()));
             let settled = response.and_then(|response| self.indexing.settle(search, batch, range, &response));
@@ -299,9 +309,9 @@ impl Delivery {
 }
 
 /// A redirection is a failure, so that only the address that the user has named is ever contacted.
-async fn post_bulk(url: &str, body: String) -> Result<bytes::Bytes, String> {
+async fn post_bulk(host: &dyn Host, url: &str, body: String) -> Result<bytes::Bytes, String> {
     let (response, _connection) =
-        crate::services::http::post(url, &[("content-type", "application/x-ndjson")], body).await?;
+        http::post(Purpose::Delivery(host), url, &[("content-type", "application/x-ndjson")], body).await?;
     if !response.status().is_success() {
         return Err(format!("responded with {}", response.status()));
     }

@@ -93,6 +93,7 @@ impl Traces {
                 continue;
             }
             let post = crate::services::http::post(
+                crate::services::http::Purpose::Traces,
                 url,
                 &[("content-type", "application/json")],
                 otlp::request(&batch).to_string(),

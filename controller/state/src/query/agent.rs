@@ -123,6 +123,7 @@ fn assigned(state: &State, arns: Arns<'_>, row: &TaskRow) -> agent::AssignedTask
         start_failure: String::new(),
         has_fargate_restrictions: false,
         local_overrides: BTreeMap::new(),
+        withholds_registry_logins: false,
         access_point_roots: access_points(state, row).map(|(volume, (root, _))| (volume, root)).collect(),
         access_point_creations: access_points(state, row)
             .filter_map(|(volume, (_, how))| Some((volume, how?)))

@@ -235,6 +235,7 @@ fn what_an_agent_is_told() {
             is_unreserved: false,
             local_overrides: {},
             ebs_volume: None,
+            withholds_registry_logins: false,
         }"#]]
     .assert_eq(&text);
     let digest = agent::manifest_digest(&world.state, instance);

@@ -8,14 +8,15 @@ use serde_json::Value;
 use tokio::process::Command;
 
 use super::DockerRuntime;
-use super::login::{Refusal, ask};
+use super::login::{Refusal, announce, ask};
 use crate::endpoint::{credentials, marks};
 
 fn refused(message: impl Into<String>) -> RuntimeError {
     RuntimeError { kind: FailureKind::Named("CannotPullECRContainerError"), message: message.into() }
 }
 
-/// The login to a registry; `None` where it is no private one of ECR's, or the program isn't installed.
+/// The login to a registry; `None` where it is no private one of ECR's, the program isn't installed, or it would
+/// need the machine's own credentials and these are withheld.
 ///
 /// # Errors
 /// ECR lets nobody in with these credentials, or the execution role has none.
@@ -30,6 +31,9 @@ pub(super) async fn login(
     let mut command = Command::new(&runtime.settings.ecr_login);
     // Where nothing is configured it looks for credentials where AWS's tools do, as on an instance with a role.
     let role = marks::execution_role(&spec.task).filter(|_| runtime.credentials.file.is_some());
+    if role.is_none() && spec.task.assigned.withholds_registry_logins {
+        return Ok(None);
+    }
     if let Some(role) = role {
         let keys = credentials::of_role(&runtime.credentials, spec.task.task_arn(), role, runtime.clock.now())
             .map_err(refused)?;
@@ -40,7 +44,13 @@ pub(super) async fn login(
         // What it keeps for another role isn't this one's.
         command.env("AWS_ECR_DISABLE_CACHE", "true");
     }
-    match ask(command, registry).await {
+    let answer = ask(command, registry).await;
+    // A refusal, too, means that the program has tried the machine's credentials.
+    if role.is_none() && answer != Err(Refusal::Missing) {
+        let profile = std::env::var("AWS_PROFILE").map(|name| format!(" with AWS_PROFILE={name}")).unwrap_or_default();
+        announce(runtime, spec, format!("{}{profile}", runtime.settings.ecr_login));
+    }
+    match answer {
         Ok(login) => Ok(Some(login)),
         Err(Refusal::Missing) => Ok(None),
         Err(Refusal::Told(text)) => Err(refused(text)),

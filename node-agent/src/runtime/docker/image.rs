@@ -230,10 +230,7 @@ async fn credentials(
         }));
     }
     let of_role = ecr::login(runtime, spec, host(image).unwrap_or_default()).await?;
-    match &runtime.settings.logins {
-        Some(file) if of_role.is_none() => Ok(login::stored(file, image).await),
-        _ => Ok(of_role),
-    }
+    if of_role.is_some() { Ok(of_role) } else { Ok(login::of_machine(runtime, spec).await) }
 }
 
 /// Until a pull is at its end. The first word may take as long as `patience`.

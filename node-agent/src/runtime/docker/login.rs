@@ -10,10 +10,15 @@ use std::time::Duration;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bollard::auth::DockerCredentials;
+use drydock_engine::ContainerSpec;
 use drydock_model::registry;
+use drydock_proto::agent::observation::Fact;
+use drydock_proto::control::RegistryLogin;
 use serde::Deserialize;
 use tokio::io::AsyncWriteExt as _;
 use tokio::process::Command;
+
+use super::DockerRuntime;
 
 /// A program must answer within this.
 const ANSWER_MAX: Duration = Duration::from_secs(60);
@@ -120,6 +125,21 @@ pub async fn stored(file: &Path, image: &str) -> Option<DockerCredentials> {
         tracing::warn!(image, file = %file.display(), why, "the image is pulled without a login");
         None
     })
+}
+
+/// The stored login for a container's image, unless a project of `drydock dev` withholds it.
+pub(super) async fn of_machine(runtime: &DockerRuntime, spec: &ContainerSpec) -> Option<DockerCredentials> {
+    let file = runtime.settings.logins.as_ref().filter(|_| !spec.task.assigned.withholds_registry_logins)?;
+    let login = stored(file, &spec.image()).await?;
+    announce(runtime, spec, file.display().to_string());
+    Some(login)
+}
+
+/// Records that a pull uses the machine's credentials, so that `drydock dev` can say so.
+pub(super) fn announce(runtime: &DockerRuntime, spec: &ContainerSpec, source: String) {
+    let registry = registry::host(&spec.image()).unwrap_or(HUB_HOST).to_owned();
+    tracing::info!(registry, source, "a pull uses this machine's credentials");
+    runtime.witness.note(spec.task.task_id(), spec.name(), Fact::RegistryLogin(RegistryLogin { registry, source }));
 }
 
 /// Anew with each pull: `docker login` may have been there in between, and makes the file where there is none.

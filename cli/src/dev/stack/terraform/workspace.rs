@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
+use std::sync::Once;
 
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -22,6 +23,8 @@ use crate::failure::Failure;
 pub(super) const STATE_FILE: &str = "terraform.tfstate";
 const OVERRIDE_FILE: &str = "zz_drydock_override.tf.json";
 const VARIABLES_FILE: &str = "variables.tfvars.json";
+const LOGINS_NOTE: &str = "note: downloads of modules and providers may use your logins for Git and Terraform's registries. \
+                           `outside.terraform_logins: false` in drydock.yaml turns this off.";
 /// Older AWS providers ignore `AWS_ENDPOINT_URL`. All versions from 3.75 on know these names.
 const ENDPOINT_NAMES: &str = "acm apigateway apigatewayv2 appautoscaling autoscaling cloudformation cloudfront cloudwatch \
     cloudwatchevents cloudwatchlogs codebuild codedeploy codepipeline codestarconnections dynamodb ec2 ecr ecs efs elasticache elb \
@@ -161,13 +164,19 @@ impl<'a> Workspace<'a> {
         let screen = self.site.context.screen;
         files::create_folder(&self.provider_cache)?;
         let _lock = tool::lock(&self.provider_cache.join(".lock"), "another project's download", &screen).await?;
-        let mut command = self.runner.command(&self.program, &self.root, Purpose::Download);
+        let has_logins = !self.site.outside.withholds_terraform_logins;
+        if has_logins {
+            static ANNOUNCEMENT: Once = Once::new();
+            ANNOUNCEMENT.call_once(|| screen.note(LOGINS_NOTE));
+        }
+        let purpose = if has_logins { Purpose::Download } else { Purpose::AnonymousDownload };
+        let mut command = self.runner.command(&self.program, &self.root, purpose);
         command.args(arguments).arg("-no-color").env("TF_PLUGIN_CACHE_DIR", &self.provider_cache);
         if !self.survey.root.join(LOCK_FILE).exists() {
             // Terraform otherwise uses the cache only for providers whose checksums it has.
             command.env("TF_PLUGIN_CACHE_MAY_BREAK_DEPENDENCY_LOCK_FILE", "1");
         }
-        if let Some(Ok(settings)) = std::env::var_os("TF_CLI_CONFIG_FILE").map(std::path::absolute) {
+        if has_logins && let Some(Ok(settings)) = std::env::var_os("TF_CLI_CONFIG_FILE").map(std::path::absolute) {
             command.env("TF_CLI_CONFIG_FILE", settings);
         }
         if self.program.ends_with("tofu") {

@@ -1,0 +1,93 @@
+//! Decides what a cluster with projects of `drydock dev` may do on other machines. The decision covers the whole cluster, because a
+//! subscription that Terraform or an application creates doesn't say which project it belongs to.
+
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+
+use drydock_kit::{Apply, AwsError, State};
+use drydock_model::wildcard;
+use drydock_proto::control::{OutsidePolicy, PutOutsidePolicyRequest};
+
+use crate::proto::state::LocalProjectRow;
+use crate::{GLOBAL, ensure};
+
+/// The name of the write that stores a project's [`OutsidePolicy`].
+pub const PUT: &str = "access:PutOutsidePolicy";
+/// A policy with more hosts is refused.
+const HOSTS_MAX: usize = 100;
+/// The longest name in DNS. A longer pattern is refused.
+const HOST_BYTES_MAX: usize = 253;
+
+/// The policies of all projects, by the project's name.
+#[derive(Debug, Default, PartialEq)]
+pub struct Policies(BTreeMap<String, OutsidePolicy>);
+
+impl Policies {
+    /// A project without a stored policy allows no host, so the hold begins with the project's first write.
+    #[must_use]
+    pub fn of(state: &State) -> Self {
+        let rows = state.documents_from::<LocalProjectRow>(&GLOBAL, "", "");
+        Self(rows.map(|(name, row)| (name.to_owned(), row.outside.unwrap_or_default())).collect())
+    }
+
+    /// Whether the cluster has no project, and therefore holds nothing.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// `None` if there is no such project.
+    #[must_use]
+    pub fn get(&self, project: &str) -> Option<&OutsidePolicy> {
+        self.0.get(project)
+    }
+
+    /// The projects that keep traffic from a host. The traffic may pass if there are none.
+    #[must_use]
+    pub fn objectors(&self, host: &str) -> Vec<String> {
+        let host = host.trim_end_matches('.').to_ascii_lowercase();
+        if is_this_machine(&host) {
+            return Vec::new();
+        }
+        let allows =
+            |policy: &OutsidePolicy| policy.allowed_hosts.iter().any(|pattern| wildcard::matches(pattern, &host));
+        self.0.iter().filter(|(_, policy)| !allows(policy)).map(|(name, _)| name.clone()).collect()
+    }
+
+    pub(crate) fn withhold_registry_logins(&self) -> bool {
+        self.0.values().any(|policy| policy.withholds_registry_logins)
+    }
+}
+
+/// Judges a host in lower case by its spelling, because a lookup would already leave the machine.
+#[must_use]
+pub fn is_this_machine(host: &str) -> bool {
+    match host.parse::<IpAddr>() {
+        Ok(address) => address.to_canonical().is_loopback() || address.is_unspecified(),
+        Err(_) => matches!(host, "localhost" | "host.docker.internal") || host.ends_with(".localhost"),
+    }
+}
+
+/// The checks that need no state.
+///
+/// # Errors
+/// `InvalidParameterException` with the reason. It doesn't quote the pattern, which may be a pasted URL with a key.
+pub fn validate(policy: &OutsidePolicy) -> Result<(), AwsError> {
+    ensure(policy.allowed_hosts.len() <= HOSTS_MAX, &format!("A project can allow at most {HOSTS_MAX} hosts."))?;
+    for pattern in &policy.allowed_hosts {
+        let is_name =
+            pattern.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-' | b'_' | b'.' | b'*' | b'?'));
+        ensure(
+            (1..=HOST_BYTES_MAX).contains(&pattern.len()) && (is_name || pattern.parse::<IpAddr>().is_ok()),
+            "An allowed host must be a name such as hooks.example.com, or an IP address, without a scheme, a port or a path.",
+        )?;
+    }
+    Ok(())
+}
+
+pub(crate) fn put(apply: &mut Apply<'_>, request: &PutOutsidePolicyRequest) -> Result<(), AwsError> {
+    let row = apply.state.document::<LocalProjectRow>(&GLOBAL, &request.project);
+    let row = row.ok_or_else(|| AwsError::invalid_parameter("The cluster has no such project."))?;
+    apply.put_document(&GLOBAL, &request.project, &LocalProjectRow { outside: request.policy.clone(), ..row });
+    Ok(())
+}
