@@ -82,7 +82,7 @@ pub fn command() -> clap::Command {
 const EVERYWHERE: &str = "\
 Global options:
       --endpoint <HOST:PORT,…>  The controllers to connect to [env: DRYDOCK_ENDPOINT]
-                                [default: 127.0.0.1:7700, :7710, :7720 and :4566]
+                                [default: the project's, or 127.0.0.1:7700, :7710, :7720 and :4566]
       --cluster <NAME>          The ECS cluster: name or ARN [env: DRYDOCK_CLUSTER] [default: default]
       --region <REGION>         The region [env: DRYDOCK_REGION] [default: the controllers' region]
   -o, --output <OUTPUT>         table, json or yaml [env: DRYDOCK_OUTPUT] [default: table]
@@ -109,7 +109,8 @@ fn named(command: clap::Command) -> clap::Command {
 /// Global options.
 #[derive(Debug, Clone, Default, Args)]
 pub struct Options {
-    /// The controllers as host:port, separated by commas. Any controller accepts any request. [default: 127.0.0.1:7700, :7710, :7720 and :4566]
+    /// The controllers as host:port, separated by commas. Any controller accepts any request.
+    /// [default: the project's, or 127.0.0.1:7700, :7710, :7720 and :4566]
     #[arg(long, global = true, value_name = "HOST:PORT,…", hide_long_help = true)]
     #[arg(help_heading = "Global options")]
     pub endpoint: Option<String>,
@@ -167,7 +168,8 @@ impl Options {
 pub enum Command {
     /// Builds and deploys the project in this folder, follows its logs, and updates it when you save a file.
     ///
-    /// Starts a cluster if none is running. The stack's tools get made-up credentials and a state of their own.
+    /// Each project folder gets its own cluster, which all commands in that folder use.
+    /// The stack's tools get made-up credentials and a state of their own.
     Dev(dev::Arguments),
     /// Proposes a drydock.yaml for the project in this folder.
     Init(dev::init::Arguments),
@@ -176,7 +178,7 @@ pub enum Command {
     Compose(compose::Verb),
     /// Starts controllers and container instances on this machine, and runs until Ctrl-C or, with -d, in the background.
     Up(Box<up::Arguments>),
-    /// Stops the cluster of `drydock up` or `drydock dev`. Its data is kept, unless you add --volumes.
+    /// Stops the cluster of this folder's project, or else that of `drydock up`. Its data is kept, unless you add --volumes.
     Down(up::down::Arguments),
     /// Lists the services, standalone tasks, databases and functions, with their states and URLs.
     Ps(ps::Arguments),

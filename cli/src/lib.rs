@@ -21,6 +21,7 @@ pub mod login;
 mod manual;
 pub mod output;
 pub mod processes;
+mod projects;
 pub mod simulate;
 mod token_flags;
 mod trace_flags;
@@ -134,10 +135,12 @@ fn context(options: &Options, client: Client) -> Context {
 
 async fn ask(options: &Options, command: Command) -> Result<(), Failure> {
     use commands::controller::Verb::{Recover, Restore};
+    let mut options = options.clone();
     if !matches!(command, Command::Controller { verb: Some(Restore(_) | Recover { .. }), .. }) {
+        options = Box::pin(projects::direct(&options)).await?;
         login::await_first_start(options.endpoint.as_deref()).await?;
     }
-    let context = context(options, Client::of(options)?);
+    let context = context(&options, Client::of(&options)?);
     commands::controller::check_region(&context).await?;
     let Located { context, hint } = locate(context, command.subject()).await?;
     carry_out(context, command).await.map_err(|failure| failure.elsewhere(hint))
@@ -184,7 +187,7 @@ async fn carry_out(context: Context, command: Command) -> Result<(), Failure> {
         Command::Forward(arguments) => Box::pin(commands::forward::run(&context, arguments)).await,
         Command::Ps(arguments) => commands::ps::run(&context, arguments).await,
         Command::Run(arguments) => {
-            dev::unfinished::await_updates().await?;
+            dev::unfinished::await_updates(&context.client).await?;
             Box::pin(commands::run::run(&context, arguments)).await
         }
         Command::Logs(arguments) => commands::logs::run(&context, arguments).await,

@@ -54,7 +54,7 @@ pub fn file_text(user: &CreateUserResponse) -> String {
     )
 }
 
-fn named_path() -> Option<PathBuf> {
+pub(crate) fn named_path() -> Option<PathBuf> {
     std::env::var_os(VARIABLE).filter(|path| !path.is_empty()).map(PathBuf::from)
 }
 

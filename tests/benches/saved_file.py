@@ -94,9 +94,10 @@ def main(program: str, scratch: Path) -> None:
     create(scratch / "converted", {"compose.yaml": COMPOSE.replace("PORT", "8102")})
     create(scratch / "compose", {"compose.yaml": COMPOSE.replace("PORT", "8103")})
     with contextlib.ExitStack() as stack:
-        stack.callback(subprocess.run, [program, "down"], stdout=sys.stderr)
+        for project in ["template", "converted"]:
+            stack.callback(subprocess.run, [program, "down", "--volumes"], cwd=scratch / project, stdout=sys.stderr)
         stack.enter_context(running(scratch / "template", 8101, [program, "dev"]))
-        balancer = subprocess.check_output([program, "service", "open", "web"], text=True)
+        balancer = subprocess.check_output([program, "service", "open", "web"], cwd=scratch / "template", text=True)
         addresses = {
             "template": balancer.strip().removeprefix("http://"),
             "converted": stack.enter_context(running(scratch / "converted", 8102, [program, "dev"])),

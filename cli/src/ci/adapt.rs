@@ -50,7 +50,7 @@ struct Adapted {
 /// # Errors
 /// The file is wrong, or the cluster doesn't answer.
 pub(super) async fn run(arguments: &Arguments) -> Result<(), Failure> {
-    let options = Options::of_environment();
+    let options = Box::pin(crate::projects::direct(&Options::of_environment())).await?;
     let client = Client::of(&options)?;
     let mut target = Target { client, cluster: Cluster::default(), has_s3_folder: arguments.has_s3_folder };
     let adapted = match (&arguments.task_definition[..], &arguments.service[..]) {

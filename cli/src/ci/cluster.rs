@@ -106,7 +106,7 @@ impl Cluster {
         let layout = self.children.layout().clone();
         let client = Client::new(&layout.api_addresses().join(","), false)?;
         self.children.start_controllers()?;
-        self.children.or_dead(ready::leader(&layout, Vec::new)).await?;
+        self.children.or_dead(ready::leader(&self.children)).await?;
         ready::cluster(&client).await?;
         if let Some(docker) = &self.docker {
             vpc::choose(&client, docker, console).await?;

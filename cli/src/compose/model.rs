@@ -32,6 +32,9 @@ pub(super) struct Project {
     /// The files that it was read from, or would be if they existed.
     #[serde(skip)]
     pub(super) sources: Vec<PathBuf>,
+    /// The folder of its first file.
+    #[serde(skip)]
+    pub(super) folder: PathBuf,
 }
 
 #[derive(Debug, Default, Deserialize)]

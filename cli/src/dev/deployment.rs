@@ -6,12 +6,13 @@ use std::time::{Duration, Instant};
 use drydock_proto::control::CheckRequest;
 use drydock_words::findings::{Detail, counts, is_failure, lines, printable};
 
-use super::images;
+use super::machine_wide;
 use super::plan::Stack;
 use super::ports::{self, OpenPort};
 use super::services::{LOOK_PAUSE, Service};
 use super::session::Session;
 use super::stack::{self, Site};
+use super::{images, outside};
 use crate::commands::{check, run, service_traffic};
 use crate::failure::Failure;
 use crate::output::print;
@@ -33,8 +34,9 @@ fn site(session: &Session) -> Site {
     let plan = session.plan();
     Site {
         context: session.context.clone(),
-        project: plan.name.clone(),
+        project: session.record.name.clone(),
         project_folder: plan.folder.clone(),
+        outside: plan.outside.clone(),
         state_folder: session.record.state_folder.clone(),
     }
 }
@@ -56,7 +58,7 @@ pub(super) async fn destroy(session: &Session) -> Result<(), Failure> {
         session.record.delete().await?;
     }
     if let Some(docker) = &session.docker {
-        images::remove_others(docker, &plan.name, &[]).await?;
+        images::remove_others(docker, &session.record.image_scope, &[]).await?;
     }
     session.say(&format!("{} is no longer in the cluster", plan.name));
     Ok(())
@@ -120,9 +122,13 @@ impl<'a> Deployer<'a> {
 
     async fn deploy(&mut self) -> Result<(), Failure> {
         let session = self.session;
+        let _turn = session.stack_turn.lock().await;
         let _lock = session.record.lock_state()?;
         session.record.update(|project| project.is_deploying = true).await?;
-        let deployed = Box::pin(stack::deploy(&session.plan().stack, &site(session))).await?;
+        let outcome = Box::pin(stack::deploy(&session.plan().stack, &site(session))).await;
+        // A deployment that has failed may have started containers too.
+        outside::review(session).await;
+        let deployed = outcome?;
         session.services.set_deployed(&deployed.services);
         let previous = session
             .record
@@ -137,6 +143,9 @@ impl<'a> Deployer<'a> {
         let services = self.services().await?;
         self.note_idle_settings(&services);
         for service in services {
+            for part in machine_wide::parts(&service.definition) {
+                session.say(&format!("note: {} uses {part}, which all projects on this machine share", service.name()));
+            }
             // An interrupted deployment has left this service without its overrides.
             let was_unclaimed = !previous.families.iter().any(|family| family == service.definition.family());
             if was_unclaimed
@@ -192,6 +201,20 @@ impl<'a> Deployer<'a> {
         session.record.update(|project| project.is_set_up = true).await.map(drop)
     }
 
+    /// Fails if this command has tried to update the service, and ECS has given up.
+    async fn is_outdated(&self, service: &Service) -> Result<bool, Failure> {
+        let session = self.session;
+        let comparison = session.versions.lock().await.compare(session, service).await?;
+        if let Some(rollback) = comparison.failure_since(session.services.start) {
+            let name = service.name();
+            return Err(Failure::Wait(format!(
+                "{name} runs an outdated version, because {}: see `drydock service explain {name}`",
+                rollback.text
+            )));
+        }
+        Ok(comparison.outdated_tasks > 0)
+    }
+
     async fn await_services(&self, goal: Goal) -> Result<(), Failure> {
         let limit = if goal == Goal::Steady { STEADY_MAX } else { SERVING_MAX };
         let start = Instant::now();
@@ -199,9 +222,10 @@ impl<'a> Deployer<'a> {
         loop {
             let mut names = Vec::new();
             for service in self.services().await? {
+                let is_outdated = goal == Goal::Steady && Box::pin(self.is_outdated(&service)).await?;
                 let is_changing =
                     self.session.services.is_rolling_out(&service) || (goal == Goal::Steady && service.is_deploying());
-                if is_changing || !service.is_serving(&BTreeSet::new()).await? {
+                if is_outdated || is_changing || !service.is_serving(&BTreeSet::new()).await? {
                     names.push(service.name().to_owned());
                 }
             }
@@ -219,6 +243,7 @@ impl<'a> Deployer<'a> {
     }
 
     async fn summarize(&self) -> Result<(), Failure> {
+        outside::review(self.session).await;
         let context = &self.session.context;
         let mut rows = Vec::new();
         for service in self.services().await? {

@@ -2,6 +2,7 @@
 //! an equal result has an equal name and restarts nothing.
 
 use std::collections::{HashMap, VecDeque};
+use std::ffi::OsString;
 use std::io;
 use std::path::Path;
 use std::process::{ExitStatus, Stdio};
@@ -33,6 +34,8 @@ const LINE_BYTES_MAX: u64 = 16 * 1_024;
 /// The versions of one image.
 pub(super) struct Repository<'a> {
     docker: &'a Docker,
+    /// For Docker's command.
+    variables: Vec<(&'static str, OsString)>,
     image: &'a Image,
     name: String,
 }
@@ -41,17 +44,27 @@ pub(super) fn engine_failure(error: impl std::fmt::Display) -> Failure {
     Failure::Other(format!("Docker has refused a request: {error}"))
 }
 
+/// Whether `drydock dev` has built the image with this name.
+pub(super) fn is_local(name: &str) -> bool {
+    name.split('/').next() == Some(NAMESPACE)
+}
+
 /// Whether a layer can hold these changes. It can't remove a file.
 pub(super) fn can_add(files: &Files) -> bool {
     sync::fits(files) && files.values().all(|source| source.symlink_metadata().is_ok())
 }
 
 impl<'a> Repository<'a> {
-    pub(super) fn of(docker: &'a Docker, project: &str, image: &'a Image) -> Self {
+    pub(super) fn of(
+        docker: &'a Docker,
+        variables: Vec<(&'static str, OsString)>,
+        project: &str,
+        image: &'a Image,
+    ) -> Self {
         let words: Vec<&str> =
             image.name.split(|letter: char| !letter.is_ascii_alphanumeric()).filter(|word| !word.is_empty()).collect();
         let label = if words.is_empty() { "image".to_owned() } else { words.join("-").to_ascii_lowercase() };
-        Self { docker, image, name: format!("{NAMESPACE}/{project}/{label}") }
+        Self { docker, variables, image, name: format!("{NAMESPACE}/{project}/{label}") }
     }
 
     /// Builds the image from its Dockerfile, and returns the version's name.
@@ -91,6 +104,7 @@ impl<'a> Repository<'a> {
 
     fn command(&self, context: &Path) -> Command {
         let mut command = Command::new("docker");
+        command.envs(self.variables.iter().cloned());
         command.args(["build", "--force-rm", "--tag", &self.name]).arg(context);
         // Another builder wouldn't leave the image in the engine, and an attestation would give every build a new id.
         command.env_remove("BUILDX_BUILDER").env("BUILDX_NO_DEFAULT_ATTESTATIONS", "1");
@@ -148,14 +162,14 @@ async fn run(mut command: Command, quiet_time: Duration, show: &dyn Fn(&str)) ->
     Ok(status)
 }
 
-/// Removes the project's images, except those with these names.
-pub(super) async fn remove_others(docker: &Docker, project: &str, needed: &[&str]) -> Result<(), Failure> {
-    let prefix = format!("{NAMESPACE}/{project}/");
-    let filters = HashMap::from([("reference", vec![format!("{prefix}*")])]);
+/// Removes the images of a scope, which may have a `*`, except those with these names.
+pub(super) async fn remove_others(docker: &Docker, scope: &str, needed: &[&str]) -> Result<(), Failure> {
+    let pattern = format!("{NAMESPACE}/{scope}/*");
+    let filters = HashMap::from([("reference", vec![pattern.clone()])]);
     let options = ListImagesOptionsBuilder::default().filters(&filters).build();
     let images = docker.list_images(Some(options)).await.map_err(engine_failure)?;
     for name in images.iter().flat_map(|image| &image.repo_tags) {
-        if name.starts_with(&prefix) && !needed.contains(&name.as_str()) {
+        if drydock_model::wildcard::matches(&pattern, name) && !needed.contains(&name.as_str()) {
             // Docker refuses while a container uses the image. The next call tries again.
             drop(docker.remove_image(name, Some(RemoveImageOptionsBuilder::default().build()), None).await);
         }

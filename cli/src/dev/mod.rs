@@ -6,19 +6,25 @@
 mod changes;
 mod cluster;
 mod deployment;
+pub(crate) mod forget;
 mod images;
 pub mod init;
+mod machine_wide;
+mod outside;
 mod patterns;
 pub mod plan;
 mod ports;
 pub mod project;
 mod record;
+mod rollback;
 mod services;
 mod session;
 pub mod stack;
+mod state;
 mod sync;
 pub(crate) mod unfinished;
 mod updates;
+mod versions;
 mod watcher;
 
 use std::path::PathBuf;
@@ -26,11 +32,15 @@ use std::path::PathBuf;
 use clap::Args;
 use tokio::task::LocalSet;
 
-use crate::arguments::Options;
+use crate::arguments::{CLUSTER_DEFAULT, Options};
+use crate::commands::Context;
 use crate::failure::{EXIT_INTERRUPTED, Failure};
 use crate::output::{Format, Screen};
 use crate::processes::stop_signal;
+use crate::projects::registry::Registry;
+use crate::projects::{self, Place};
 use crate::up::Runtime;
+use cluster::Connection;
 use record::Record;
 use session::Session;
 
@@ -40,7 +50,7 @@ pub struct Arguments {
     /// The project's file [default: drydock.yaml in this folder or above, or else this folder's Compose file].
     #[arg(short, long)]
     file: Option<PathBuf>,
-    /// Exits when the services are steady, and leaves them running.
+    /// Exits when the services are steady and run the current build, and leaves them running.
     #[arg(long, group = "mode")]
     once: bool,
     /// Shows what a deployment would change in the stack, and exits.
@@ -49,9 +59,23 @@ pub struct Arguments {
     /// Deletes the project's stack from the cluster, with its databases and local images.
     #[arg(long, group = "mode")]
     destroy: bool,
+    /// Puts a new project into the cluster of a plain `drydock up`, instead of a cluster of its own. The folder remembers this choice.
+    #[arg(long)]
+    shared: bool,
     /// The container runtime, if a cluster has to be started.
     #[arg(long, value_enum, default_value_t)]
     runtime: Runtime,
+}
+
+/// The file or folder from which the project is read. A Compose project is found from its subfolders once it has run.
+fn project_path(arguments: &Arguments, options: &Options) -> Result<Option<PathBuf>, Failure> {
+    if arguments.file.is_some() || projects::is_named(options) {
+        return Ok(arguments.file.clone());
+    }
+    Ok(match Place::here(&Registry::read()?)? {
+        Place::Started { root, .. } => Some(root),
+        Place::Unstarted | Place::Outside => None,
+    })
 }
 
 /// Runs the command.
@@ -64,19 +88,29 @@ pub async fn run(arguments: Arguments, options: &Options, screen: Screen) -> Res
             "`drydock dev` prints only text: use `drydock ps` or `drydock check` for JSON".to_owned(),
         ));
     }
-    let plan = project::read(arguments.file.as_deref())?.without_aws_folders();
-    let context = cluster::connect(options, arguments.runtime, screen).await?;
-    let record = Record::open(&context.client, &plan).await?;
+    let file = project_path(&arguments, options)?;
+    let plan = project::read(file.as_deref())?.without_aws_folders();
+    let request = cluster::Request { arguments: &arguments, options, plan: &plan, screen };
+    let Some(Connection { client, project }) = Box::pin(request.connect()).await? else {
+        return crate::output::print(&format!("{} has no cluster, so nothing was changed\n", plan.folder.display()));
+    };
+    let context = Context { client, screen, cluster: CLUSTER_DEFAULT.to_owned(), cluster_is_named: false };
+    let record = Record::open(&context.client, &plan, project.as_ref()).await?;
     let _claim = (!arguments.plan).then(|| record.claim()).transpose()?;
     let docker = cluster::engine(&context).await?;
-    let session = Session::new(context, docker, record, plan, arguments.file.clone());
+    let session = Session::new(context, docker, record, plan, file);
 
     let interruption = stop_signal();
     let work = async {
         if arguments.plan {
             deployment::preview(&session).await
         } else if arguments.destroy {
-            deployment::destroy(&session).await
+            deployment::destroy(&session).await?;
+            let Some(project) = &project else { return Ok(()) };
+            let Some(cluster) = &project.cluster else { return forget::sharer(&project.folder) };
+            let down = projects::down_command(&cluster.data_dir()?);
+            session.say(&format!("Its cluster keeps running until `{down} --volumes` removes it."));
+            Ok(())
         } else if arguments.once {
             session.run_once().await
         } else {

@@ -10,9 +10,10 @@ use drydock_proto::control::{
 use tokio::sync::Mutex;
 
 use super::plan::Plan;
-use crate::client::{Client, Kind, client_token};
+use super::state;
+use crate::client::{Client, Kind};
 use crate::failure::Failure;
-use crate::up::layout;
+use crate::projects::registry::Project;
 
 pub(super) struct Record {
     client: Client,
@@ -22,46 +23,76 @@ pub(super) struct Record {
     pub(super) was_stored: bool,
     /// A cluster whose data was removed gives the project a new id, so its tools never see a state that describes other resources.
     pub(super) state_folder: PathBuf,
+    /// The project's name in the cluster, which stays when its folder is renamed.
+    pub(super) name: String,
+    /// The middle part of its images' names.
+    pub(super) image_scope: String,
+    claim_path: PathBuf,
+    marker_path: PathBuf,
 }
 
-pub(super) fn projects_folder() -> Result<PathBuf, Failure> {
-    Ok(layout::default_path()?.with_file_name("dev"))
-}
-
-async fn find(client: &Client, name: &str) -> Result<Option<LocalProject>, Failure> {
+pub(super) async fn list(client: &Client) -> Result<Vec<LocalProject>, Failure> {
     let response =
         client.ask(Kind::Read, ListLocalProjectsRequest {}).await.map(Some).or_else(Failure::unless_unimplemented)?;
     let response = response.ok_or_else(|| {
         Failure::Other("the running cluster is too old for `drydock dev`: stop or upgrade it".to_owned())
     })?;
-    Ok(response.projects.into_iter().find(|project| project.name == name))
+    Ok(response.projects)
+}
+
+async fn find(client: &Client, name: &str) -> Result<Option<LocalProject>, Failure> {
+    Ok(list(client).await?.into_iter().find(|project| project.name == name))
+}
+
+/// A second name would be no way out, because both stacks would then own the resources that have fixed names.
+pub(super) fn refuse_namesake(stored: &LocalProject, plan: &Plan) -> Result<(), Failure> {
+    let folder = Path::new(&stored.folder);
+    if stored.name != plan.name || folder == plan.folder || !folder.exists() {
+        return Ok(());
+    }
+    Err(Failure::Usage(format!(
+        "the cluster already has a project {} from {}. Without --shared, --endpoint and DRYDOCK_ENDPOINT, a folder gets its own cluster",
+        stored.name, stored.folder
+    )))
 }
 
 impl Record {
-    pub(super) async fn open(client: &Client, plan: &Plan) -> Result<Self, Failure> {
-        let stored = find(client, &plan.name).await?;
+    /// `registered` is absent if the user has named the cluster.
+    pub(super) async fn open(client: &Client, plan: &Plan, registered: Option<&Project>) -> Result<Self, Failure> {
+        let mut stored = find(client, &plan.name).await?;
+        match (&stored, registered) {
+            (Some(stored), None) => refuse_namesake(stored, plan)?,
+            (None, Some(moved)) if moved.name_after_move.as_ref() == Some(&plan.name) => {
+                stored = find(client, &moved.name).await?
+            }
+            _ => {}
+        }
         let was_stored = stored.is_some();
         let folder = plan.folder.display().to_string();
         let project = match stored {
-            Some(project) if project.folder != folder && Path::new(&project.folder).exists() => {
-                return Err(Failure::Usage(format!(
-                    "the cluster already has a project {} from {}: set another `name`, or run `drydock dev --destroy` there",
-                    project.name, project.folder
-                )));
-            }
             Some(project) => LocalProject { folder, ..project },
-            None => LocalProject { name: plan.name.clone(), folder, state_id: client_token()?, ..Default::default() },
+            None => LocalProject {
+                name: plan.name.clone(),
+                folder,
+                state_id: state::new_id(client).await?,
+                ..Default::default()
+            },
         };
-        let state_folder = projects_folder()?.join(&plan.name).join(&project.state_id);
-        Ok(Self { client: client.clone(), project: Mutex::new(project), was_stored, state_folder })
+        Ok(Self {
+            client: client.clone(),
+            was_stored,
+            state_folder: state::projects_folder()?.join(&project.name).join(&project.state_id),
+            name: project.name.clone(),
+            image_scope: state::image_scope_of(&project),
+            claim_path: state::file(&project, "dev.lock")?,
+            marker_path: state::file(&project, super::unfinished::FILE_NAME)?,
+            project: Mutex::new(project),
+        })
     }
 
     /// Keeps a second command from changing the project, until the file is dropped.
     pub(super) fn claim(&self) -> Result<File, Failure> {
-        lock(
-            &self.state_folder.with_file_name("dev.lock"),
-            "another `drydock dev` is running this project: stop it first",
-        )
+        lock(&self.claim_path, "another `drydock dev` is running this project: stop it first")
     }
 
     /// Keeps `--plan` and a deployment from using the state folder at the same time.
@@ -73,7 +104,7 @@ impl Record {
     }
 
     pub(super) fn marker_path(&self) -> PathBuf {
-        self.state_folder.with_file_name(super::unfinished::FILE_NAME)
+        self.marker_path.clone()
     }
 
     pub(super) async fn get(&self) -> LocalProject {

@@ -15,6 +15,8 @@ use drydock_proto::elasticloadbalancingv2::{TargetDescription, TargetHealthState
 use drydock_words::address::target_groups;
 use futures_util::future::try_join_all;
 
+use super::machine_wide;
+use super::rollback::Rollback;
 use crate::client::Kind;
 use crate::commands::{Context, locate, pages, target_group};
 use crate::failure::Failure;
@@ -35,7 +37,7 @@ pub(super) struct Service {
 
 impl Service {
     /// `None` if the service is gone, or has nothing to run.
-    async fn read(context: Context, name: &str) -> Result<Option<Self>, Failure> {
+    pub(super) async fn read(context: Context, name: &str) -> Result<Option<Self>, Failure> {
         let (mut descriptions, _) = pages::services(&context.client, &context.cluster, &[name.to_owned()]).await?;
         let Some(description) = descriptions.pop().filter(|service| service.status() == "ACTIVE") else {
             return Ok(None);
@@ -49,6 +51,10 @@ impl Service {
 
     pub(super) fn name(&self) -> &str {
         self.description.service_name()
+    }
+
+    pub(super) fn arn(&self) -> &str {
+        self.description.service_arn()
     }
 
     pub(super) fn overrides(&self, rules: &[LocalRule]) -> BTreeMap<String, LocalOverride> {
@@ -159,7 +165,7 @@ impl Rollout {
         // A deployment of the stack may have changed the service in the meantime.
         let Some(service) = Service::read(self.service.context.clone(), name).await? else { return Ok(true) };
         if !service.is_serving(&self.old_tasks).await? {
-            return Ok(false);
+            return Ok(service.has_rolling_updates() && Rollback::of(&service).await?.is_some());
         }
         // The scheduler would let both versions respond until the new containers' health checks have passed.
         service.stop(&self.old_tasks).await?;
@@ -230,6 +236,10 @@ impl Services {
                 ..Default::default()
             };
             service.context.client.ask(Kind::Idempotent, request).await?;
+            // On a single instance, a new task would wait for the old task's port for ever.
+            if !machine_wide::host_ports(&service.definition).is_empty() {
+                service.stop(&old_tasks).await?;
+            }
         } else {
             // A blue/green deployment would bake for minutes, and its shift of the listener would show up in a plan.
             service.stop(&old_tasks).await?;

@@ -2,19 +2,22 @@
 //! user is about to save, and because a long build must not delay the copying of files.
 
 use std::cell::RefCell;
+use std::ffi::OsString;
 use std::path::PathBuf;
 use std::rc::Rc;
 use std::time::Duration;
 
 use bollard::Docker;
-use tokio::sync::{Notify, watch};
+use tokio::sync::{Mutex, Notify, watch};
 
 use super::changes::Rules;
 use super::deployment::Deployer;
+use super::outside::{self, Notices};
 use super::plan::Plan;
 use super::record::Record;
 use super::services::Services;
 use super::updates::{Backlog, Builder};
+use super::versions::{self, Versions};
 use super::watcher::Watcher;
 use super::{project, stack, sync};
 use crate::commands::{Context, logs};
@@ -32,7 +35,11 @@ pub(super) struct Session {
     pub(super) docker: Option<Docker>,
     pub(super) record: Record,
     pub(super) services: Services,
+    pub(super) versions: Mutex<Versions>,
+    /// Held while the stack is being deployed.
+    pub(super) stack_turn: Mutex<()>,
     pub(super) backlog: Backlog,
+    pub(super) notices: Notices,
     pub(super) deployment_request: Notify,
     /// The families whose logs are shown.
     pub(super) families: watch::Sender<Vec<String>>,
@@ -54,7 +61,10 @@ impl Session {
             context,
             docker,
             record,
+            versions: Mutex::default(),
+            stack_turn: Mutex::default(),
             backlog: Backlog::default(),
+            notices: Notices::default(),
             deployment_request: Notify::new(),
             families: watch::Sender::default(),
             plan: RefCell::new(Rc::new(plan)),
@@ -64,6 +74,11 @@ impl Session {
 
     pub(super) fn plan(&self) -> Rc<Plan> {
         Rc::clone(&self.plan.borrow())
+    }
+
+    /// The variables with which Docker's command obeys the plan.
+    pub(super) fn docker_variables(&self) -> Result<Vec<(&'static str, OsString)>, Failure> {
+        outside::docker_variables(&self.plan().outside, &self.record.state_folder)
     }
 
     pub(super) fn say(&self, text: &str) {
@@ -112,6 +127,7 @@ impl Session {
         tokio::select! {
             outcome = logs::follow_all(&self.context, self.families.subscribe()) => outcome,
             outcome = self.follow_findings() => outcome,
+            () = Box::pin(versions::follow(self)) => Ok(()),
             () = self.services.follow_rollouts(&self.console) => Ok(()),
         }
     }
@@ -121,7 +137,9 @@ impl Session {
         loop {
             tokio::time::sleep(LOOK_PAUSE).await;
             match self.record.verify().await {
-                Ok(()) => warnings.look(&self.context.client, &self.console).await,
+                Ok(()) => {
+                    tokio::join!(warnings.look(&self.context.client, &self.console), outside::look(self));
+                }
                 // A build can keep the machine too busy for an answer.
                 Err(Failure::Unavailable(_)) => {}
                 Err(failure) => return Err(failure),

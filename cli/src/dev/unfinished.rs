@@ -5,7 +5,10 @@ use std::fs::{File, TryLockError};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use super::record::projects_folder;
+use drydock_proto::control::ListLocalProjectsRequest;
+
+use super::state;
+use crate::client::{Client, Kind};
 use crate::failure::Failure;
 use crate::output::reminder::Reminder;
 
@@ -35,19 +38,22 @@ fn is_locked(path: &Path) -> bool {
     File::open(path).is_ok_and(|file| matches!(file.try_lock_shared(), Err(TryLockError::WouldBlock)))
 }
 
-/// Waits until this user's projects have built what was saved.
-pub(crate) async fn await_updates() -> Result<(), Failure> {
-    // Without that folder, there is no project.
-    let Ok(Ok(projects)) = projects_folder().map(std::fs::read_dir) else { return Ok(()) };
+/// Waits until the cluster's projects have built what was saved.
+pub(crate) async fn await_updates(client: &Client) -> Result<(), Failure> {
+    if !state::projects_folder().is_ok_and(|folder| folder.exists()) {
+        return Ok(());
+    }
+    let projects = match client.ask(Kind::Read, ListLocalProjectsRequest {}).await {
+        // The cluster is too old for projects, or this user may not have any.
+        Err(Failure::Refused { .. } | Failure::Ecs { .. }) => return Ok(()),
+        response => response?.projects,
+    };
     let _reminder = Reminder::start("`drydock dev` to build the saved files");
     let start = Instant::now();
-    for project in projects.flatten() {
-        while is_locked(&project.path().join(FILE_NAME)) {
+    for project in projects {
+        while is_locked(&state::file(&project, FILE_NAME)?) {
             if start.elapsed() > UPDATE_MAX {
-                return Err(Failure::Wait(format!(
-                    "`drydock dev` is still building {}",
-                    project.file_name().display()
-                )));
+                return Err(Failure::Wait(format!("`drydock dev` is still building {}", project.name)));
             }
             tokio::time::sleep(LOOK_PAUSE).await;
         }

@@ -137,11 +137,14 @@ impl<'a> Builder<'a> {
     async fn apply_plan(&mut self, restarts: &[LocalRule]) -> Result<(), Failure> {
         let session = self.session;
         let plan = session.plan();
+        super::outside::enforce(session).await?;
         self.versions.retain(|name, _| plan.images.iter().any(|image| image.name == *name));
         if let Some(docker) = &session.docker {
             for image in &plan.images {
                 if self.versions.get(&image.name).is_none_or(|version| version.image != *image) {
-                    let base = Repository::of(docker, &plan.name, image).build(&session.console).await?;
+                    let base = Repository::of(docker, session.docker_variables()?, &session.record.image_scope, image)
+                        .build(&session.console)
+                        .await?;
                     let version = Version {
                         image: image.clone(),
                         name: base.clone(),
@@ -168,7 +171,8 @@ impl<'a> Builder<'a> {
         }
         let needs_restart = change.needs_restart || ((change.needs_build || was_behind) && version.has_spared_tasks);
         version.files.extend(change.files);
-        let repository = Repository::of(docker, &session.plan().name, &version.image);
+        let repository =
+            Repository::of(docker, session.docker_variables()?, &session.record.image_scope, &version.image);
         if change.needs_build || was_behind || !images::can_add(&version.files) {
             version.base = repository.build(&session.console).await?;
             version.files.clear();
@@ -200,19 +204,21 @@ impl<'a> Builder<'a> {
     async fn publish(&self, current_tasks: &BTreeSet<String>, restarts: &[LocalRule]) -> Result<(), Failure> {
         let session = self.session;
         let rules = self.rules();
+        let mut versions = session.versions.lock().await;
         let previous = session.record.update(|project| project.rules.clone_from(&rules)).await?;
         for service in session.services.list(&previous).await? {
             let has_changed = service.overrides(&rules) != service.overrides(&previous.rules);
             if has_changed || !service.containers(restarts).is_empty() {
-                session.services.redeploy(service, current_tasks).await?;
+                Box::pin(versions.update(session, service, &previous.rules, current_tasks)).await?;
             }
         }
+        drop(versions);
         if let Some(docker) = &session.docker {
             // A task that is just starting still needs the previous image.
             let changes = rules.iter().chain(&previous.rules).filter_map(|rule| rule.change.as_ref());
             let mut needed: Vec<&str> = changes.map(|change| change.image.as_str()).collect();
             needed.extend(self.versions.values().map(|version| version.base.as_str()));
-            images::remove_others(docker, &previous.name, &needed).await?;
+            images::remove_others(docker, &session.record.image_scope, &needed).await?;
         }
         Ok(())
     }

@@ -11,7 +11,7 @@ use crate::failure::Failure;
 ///
 /// # Errors
 /// The folder can't be written.
-pub(super) fn replace(file: &Path, text: &str) -> Result<(), Failure> {
+pub(crate) fn replace(file: &Path, text: &str) -> Result<(), Failure> {
     replace_with_mode(file, text, 0o666)
 }
 

@@ -242,6 +242,11 @@ impl Children {
         lost.map(|child| child.name().to_owned()).collect()
     }
 
+    /// The id of a controller's latest process.
+    pub(super) fn process_of(&self, controller: &str) -> Option<u32> {
+        self.controllers.iter().find(|child| child.name() == controller)?.process()
+    }
+
     /// Each controller with its data folder.
     pub fn folders(&self) -> impl Iterator<Item = (String, PathBuf)> {
         self.layout.controllers.iter().map(|place| (place.name.clone(), self.folder.join(&place.name)))

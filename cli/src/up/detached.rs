@@ -9,32 +9,34 @@ use std::process::Stdio;
 use std::time::{Duration, Instant};
 
 use super::holder::{Holder, Phase};
+use super::loading::LOADING_MAX;
 use super::next_steps::LAST_LINE;
-use super::{Arguments, container, layout, supervise};
-use crate::arguments::{Command, read_from};
+use super::{Arguments, container, layout, project, supervise};
 use crate::failure::Failure;
 use crate::output::reminder::Reminder;
 use crate::output::{Screen, complain};
 
 const POLL: Duration = Duration::from_millis(50);
 /// The wait for a cluster that another command is starting or stopping. Then this command fails.
-pub(super) const OTHER_START_MAX: Duration = Duration::from_secs(600);
+pub(super) const OTHER_START_MAX: Duration = LOADING_MAX.saturating_add(Duration::from_secs(600));
 /// The lines that are held back in case the start fails. Older lines are only in the log.
 const HELD_LINES_MAX: usize = 200;
 /// The beginnings of the lines that even a brief start shows.
 const IMPORTANT: [&str; 5] = ["note: ", "no Docker engine", "reason: ", "dashboard: ", "waiting for "];
 
-/// Does what `drydock up --detach ARGUMENTS` does, but prints little unless the start fails.
-///
-/// # Errors
-/// The arguments are invalid, or the cluster doesn't start.
-pub async fn start(arguments: &[&str], screen: &Screen) -> Result<(), Failure> {
-    let words: Vec<OsString> = ["drydock", "up"].iter().chain(arguments).map(Into::into).collect();
-    let parsed = read_from(words.clone()).map_err(|error| Failure::Usage(error.to_string()))?;
-    let Command::Up(arguments) = parsed.command else {
-        return Err(Failure::Usage("these aren't arguments of `drydock up`".to_owned()));
+/// Does what `drydock up --detach OPTIONS` does, but prints little unless the start fails. Without a data folder it starts the shared
+/// cluster, whatever the current folder is.
+pub(crate) async fn start(data_dir: Option<&Path>, options: &[String], screen: &Screen) -> Result<(), Failure> {
+    let mut words = vec![OsString::from("up")];
+    words.extend(options.iter().map(OsString::from));
+    let arguments = match data_dir {
+        Some(folder) => {
+            words.extend(["--data-dir".into(), folder.into()]);
+            project::complete(project::parse(&words)?, &mut words).await?
+        }
+        None => project::parse(&words)?,
     };
-    launch(&arguments, &words[1..], Transcript::new(*screen, true)).await
+    launch(&arguments, &words, Transcript::new(*screen, true)).await
 }
 
 /// `words` are the command line after the program's name.

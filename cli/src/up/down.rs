@@ -16,6 +16,8 @@ use crate::failure::Failure;
 use crate::output::Screen;
 use crate::output::reminder::{Reminder, waiting_for};
 use crate::output::words::times;
+use crate::projects::registry::Registry;
+use crate::projects::{self, Place};
 
 /// The wait for the cluster's processes, which is well above their own grace periods. Then the command fails.
 const STOP_MAX: Duration = Duration::from_secs(180);
@@ -24,10 +26,10 @@ const POLL: Duration = Duration::from_millis(100);
 /// Arguments of the command.
 #[derive(Debug, Args)]
 pub struct Arguments {
-    /// Also removes the cluster's data: all resources, databases, files, pushed images and logs, of all projects.
+    /// Also removes the cluster's data: all resources, databases, files, pushed images and logs, of all projects that use it.
     #[arg(short, long)]
     volumes: bool,
-    /// The folder that was given to `drydock up` [default: ~/.local/share/drydock/up].
+    /// The folder that was given to `drydock up` [default: that of this folder's project, or ~/.local/share/drydock/up].
     #[arg(long, value_name = "FOLDER")]
     data_dir: Option<PathBuf>,
     /// Selects the cluster of `up --image`, or with =false the cluster without a container [default: the one that runs or has data].
@@ -42,7 +44,62 @@ pub struct Arguments {
 ///
 /// # Errors
 /// The cluster doesn't stop in time, or something can't be removed.
-pub async fn run(arguments: Arguments, screen: Screen) -> Result<(), Failure> {
+pub async fn run(mut arguments: Arguments, screen: Screen) -> Result<(), Failure> {
+    if arguments.data_dir.is_none() && !(crate::HAS_SERVERS && arguments.image == Some(true)) {
+        arguments.data_dir = choose_folder(arguments.volumes, &screen).await?;
+    }
+    let folder = arguments.data_dir.clone().map_or_else(layout::default_path, Ok)?;
+    let own_cluster = projects::cluster_in(&folder);
+    let is_shared = layout::default_path().is_ok_and(|shared| projects::is_same_folder(&shared, &folder));
+    let removes_data = arguments.volumes && !arguments.only_files;
+    Box::pin(take_down(arguments, screen)).await?;
+    // With --image, the folder may still have another cluster.
+    if !removes_data || folder.join(LAYOUT_FILE).exists() {
+        return Ok(());
+    }
+    match own_cluster {
+        Some(cluster) => crate::dev::forget::own_cluster(&cluster).await,
+        None if is_shared => crate::dev::forget::sharers(),
+        None => Ok(()),
+    }
+}
+
+/// The data folder that the command means here, or `None` for the shared cluster.
+async fn choose_folder(removes_data: bool, screen: &Screen) -> Result<Option<PathBuf>, Failure> {
+    let registry = Registry::read()?;
+    match (Place::here(&registry)?, registry.sharers().next()) {
+        (Place::Started { project, .. }, _) => {
+            return project.cluster.as_ref().map(|cluster| cluster.data_dir()).transpose();
+        }
+        (Place::Unstarted, Some(other)) if removes_data => {
+            return Err(Failure::Usage(format!(
+                "this project has no cluster, and the shared cluster has the data of {}: run the command there to remove that data",
+                other.folder.display()
+            )));
+        }
+        _ => {}
+    }
+    // A project's data is only removed from its own folder, or by name.
+    let chosen = projects::cluster_by_default(&registry).await?.filter(|_| !removes_data);
+    for (project, cluster) in registry.own_clusters() {
+        if chosen.is_none_or(|chosen| chosen.id != cluster.id) {
+            let down = projects::down_command(&cluster.data_dir()?);
+            screen.note(&format!(
+                "note: the cluster of {} is left as it is; use `{down}` for it",
+                project.folder.display()
+            ));
+        }
+    }
+    chosen.map(|cluster| cluster.data_dir()).transpose()
+}
+
+/// Stops a cluster without a look at the projects. The default is the shared cluster.
+pub(crate) async fn stop_cluster(data_dir: Option<PathBuf>, volumes: bool, screen: Screen) -> Result<(), Failure> {
+    Box::pin(take_down(Arguments { volumes, data_dir, image: Some(!crate::HAS_SERVERS), only_files: false }, screen))
+        .await
+}
+
+async fn take_down(arguments: Arguments, screen: Screen) -> Result<(), Failure> {
     let console = Console::new(&screen);
     let folder = arguments.data_dir.clone().map_or_else(layout::default_path, Ok)?;
     if arguments.only_files {

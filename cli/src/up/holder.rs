@@ -71,6 +71,15 @@ impl Holder {
     }
 }
 
+pub(crate) fn is_ready(folder: &Path) -> bool {
+    Holder::of(folder).is_some_and(|holder| holder.phase == Phase::Ready)
+}
+
+/// A supervisor that is starting doesn't count, because it may be waiting for its ports.
+pub(crate) fn has_processes(folder: &Path) -> bool {
+    is_ready(folder) || folder.canonicalize().is_ok_and(|folder| !children(&folder).is_empty())
+}
+
 /// The names of the controllers, agents and edges that run in a folder, whose path must be canonical.
 pub(super) fn children(folder: &Path) -> Vec<String> {
     let name_of = |process: std::fs::DirEntry| {

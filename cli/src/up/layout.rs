@@ -28,7 +28,7 @@ pub const INSTANCES_MAX: u16 = 64;
 /// Name of the process that pretends instances, and of its folder.
 pub const FLEET: &str = "fleet";
 /// The layout's file in the folder.
-pub(super) const LAYOUT_FILE: &str = "up.json";
+pub(crate) const LAYOUT_FILE: &str = "up.json";
 pub(super) const LOCK_FILE: &str = "up.lock";
 /// The version of `up.json` that this program writes and reads.
 const VERSION: u32 = 1;
@@ -361,6 +361,9 @@ fn account_default() -> String {
 #[must_use]
 pub fn taken(ip: IpAddr, port: u16, error: &std::io::Error) -> Failure {
     let address = SocketAddr::new(ip, port);
+    if let Some(holder) = crate::projects::port_holder(port) {
+        return Failure::Other(format!("{address} can't be listened on: {holder}"));
+    }
     Failure::Other(format!(
         "{address} can't be listened on: {error}\nsee who has it with `ss -ltnp`, or start with another --data-dir and \
          --api-port 0, which picks free ports (--aws-port 0 where it is the port for AWS's clients)"

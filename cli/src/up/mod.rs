@@ -1,7 +1,7 @@
 //! `drydock up`: controllers and container instances on this machine, each a process of its own, under one supervisor.
 
 mod activity;
-mod atomic_file;
+pub(crate) mod atomic_file;
 pub mod capacity;
 pub mod children;
 pub mod clean;
@@ -18,12 +18,14 @@ mod example_address;
 mod example_shop;
 mod exposure;
 pub mod forwarder;
-mod holder;
+pub(crate) mod holder;
 pub mod image;
 mod init;
 pub mod layout;
+mod loading;
 pub mod machines;
 pub mod next_steps;
+mod project;
 pub mod ready;
 pub mod replacing;
 pub mod stopping;
@@ -99,7 +101,7 @@ pub struct Arguments {
     /// The container runtime. `auto` uses Docker if an engine is reachable, and otherwise simulates containers.
     #[arg(long, value_enum, default_value_t)]
     runtime: Runtime,
-    /// The folder that keeps the cluster's data between runs [default: ~/.local/share/drydock/up].
+    /// The folder that keeps the cluster's data between runs [default: that of this folder's project, or ~/.local/share/drydock/up].
     #[arg(long, value_name = "FOLDER")]
     data_dir: Option<PathBuf>,
     /// Runs the cluster in a container of Drydock's image, behind one published port and with its data in a Docker volume. This is for
@@ -195,9 +197,7 @@ impl Arguments {
     }
 
     fn down_command(&self) -> String {
-        let Some(folder) = &self.data_dir else { return "drydock down".to_owned() };
-        let folder = folder.to_string_lossy();
-        format!("drydock down --data-dir {}", shlex::try_quote(&folder).unwrap_or_else(|_| folder.clone()))
+        self.data_dir.as_deref().map_or_else(|| "drydock down".to_owned(), crate::projects::down_command)
     }
 
     fn wishes(&self) -> Wishes {
@@ -273,7 +273,8 @@ pub enum Runtime {
 /// The folder is in use or contradicts the arguments, a port is taken, or something didn't come up. Everything that was
 /// started is stopped before this returns.
 pub async fn run(arguments: Arguments, screen: Screen) -> Result<(), Failure> {
-    let words: Vec<_> = std::env::args_os().skip(1).collect();
+    let mut words: Vec<_> = std::env::args_os().skip(1).collect();
+    let arguments = Box::pin(project::complete(arguments, &mut words)).await?;
     if arguments.detach && !arguments.in_background {
         return detached::launch(&arguments, &words, detached::Transcript::new(screen, false)).await;
     }
@@ -326,6 +327,7 @@ async fn run_cluster(arguments: &Arguments, path: &Path, site: &Site, screen: Sc
     notes.iter().for_each(|note| console.line(note));
     let docker = runtime(arguments.runtime, &console).await?;
     let capacity = Capacity::of(arguments.instance_cpu, arguments.instance_memory, layout.instances);
+    let capacity = if crate::projects::cluster_in(path).is_some() { capacity.for_project() } else { capacity };
     let fleet = Capacity::pretended(arguments.instance_cpu, arguments.instance_memory);
     let (mut children, mut notices) = Children::new(&data, &layout, docker.is_some(), (capacity, fleet), aws);
     arguments.configure(&mut children)?;
@@ -474,12 +476,15 @@ async fn work(
     clean::await_agents(&clean::agents(children.folder())?, console).await;
     children.start_controllers()?;
     let client = Client::new(&layout.api_addresses().join(","), false)?;
-    let mut status = children.or_dead(ready::leader(&layout, || children.lost())).await?;
+    let mut status = children.or_dead(ready::leader(children)).await?;
     let mut replacing = Replacing::default();
     if replacing.look(children, &client, console, When::Start).await {
-        status = children.or_dead(ready::leader(&layout, || children.lost())).await?;
+        status = children.or_dead(ready::leader(children)).await?;
     }
-    if (arguments.like_aws || arguments.skip_unsupported) && status.can_go_back {
+    if (arguments.like_aws || arguments.skip_unsupported)
+        && status.can_go_back
+        && status.log_schema < drydock_kit::SCHEMA_KEPT_DATA
+    {
         let option = if arguments.like_aws { "--like-aws" } else { "--skip-unsupported" };
         return Err(Failure::Usage(format!("{option} {UPGRADE_FIRST}")));
     }

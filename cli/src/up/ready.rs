@@ -1,12 +1,14 @@
 //! When the local cluster is ready: all controllers agree on a leader, and every agent has a session and its instance is
-//! ACTIVE. Asks the controllers' API, nothing else.
+//! ACTIVE. Asks the controllers' API.
 
 use std::time::{Duration, Instant};
 
 use drydock_proto::control::{StatusRequest, StatusResponse};
-use drydock_proto::ecs::{ContainerInstanceStatus, CreateClusterRequest};
+use drydock_proto::ecs::{ContainerInstanceStatus, CreateClusterRequest, ListClustersRequest};
+use futures_util::future::join_all;
 
-use super::layout::Layout;
+use super::children::Children;
+use super::loading::{LOADING_MAX, Progress, Stage};
 use crate::client::{Client, Kind};
 use crate::commands::pages;
 use crate::failure::Failure;
@@ -16,7 +18,7 @@ use crate::output::reminder::Reminder;
 const POLL: Duration = Duration::from_millis(25);
 /// Patience of one question: it is asked again anyway.
 const ASK: Duration = Duration::from_millis(20);
-/// Wait for a leader. The aim for all is 3 s; a loaded machine gets more.
+/// The wait for a leader while no controller makes progress. Then the start fails.
 const LEADER_MAX: Duration = Duration::from_secs(60);
 /// The same where so many are lost that the rest can hardly have one (they do where the lost ones were removed before).
 const MINORITY_MAX: Duration = Duration::from_secs(10);
@@ -26,24 +28,36 @@ const INSTANCES_A_SECOND: usize = 100;
 /// The cluster that agents join.
 pub const CLUSTER: &str = "default";
 
-/// Waits until every controller names the same leader in the same term; gives one's status. Those that `lost` names
-/// aren't waited for.
+/// Waits until every controller that isn't lost names the same leader in the same term, and has applied its log. Returns the status of one.
 ///
 /// # Errors
-/// They don't within a minute (10 s where as many are lost as decide), or all are lost; the text says what each of them
-/// said last.
-pub async fn leader(layout: &Layout, lost: impl Fn() -> Vec<String>) -> Result<StatusResponse, Failure> {
+/// No controller makes progress for a minute (10 s if half of them are lost), or all are lost. The text says what each reported last.
+pub async fn leader(children: &Children) -> Result<StatusResponse, Failure> {
+    let layout = children.layout();
     let start = Instant::now();
-    let _reminder = Reminder::start("the controllers to elect a leader");
+    let mut last_progress = start;
+    let mut progress = Progress::default();
+    let _reminder = Reminder::start("the controllers to load their data and elect a leader");
     let mut clients = Vec::new();
     for place in &layout.controllers {
-        clients.push((place, Client::new(&place.api_address(layout.listen), true)?.patient(ASK)));
+        clients.push((place, Client::new(&place.api_address(layout.listen), false)?));
     }
     loop {
-        let gone = lost();
+        let gone = children.lost();
         let mut found: Vec<Result<StatusResponse, Failure>> = Vec::new();
-        for (_, client) in clients.iter().filter(|(place, _)| !gone.contains(&place.name)) {
-            found.push(client.ask(Kind::Read, StatusRequest {}).await);
+        let left = || clients.iter().filter(|(place, _)| !gone.contains(&place.name));
+        for (place, client) in left() {
+            let response = client.stale().patient(ASK).ask(Kind::Read, StatusRequest {}).await;
+            if let Some(process) = children.process_of(&place.name) {
+                let stage = match &response {
+                    Ok(status) => Some(Stage::Serving { applied_index: status.applied_index }),
+                    Err(_) => Stage::of_process(process),
+                };
+                if stage.is_some_and(|stage| progress.observe(process, stage)) {
+                    last_progress = Instant::now();
+                }
+            }
+            found.push(response);
         }
         let agreed = |status: &StatusResponse| {
             let same = |other: &Result<StatusResponse, Failure>| {
@@ -53,6 +67,7 @@ pub async fn leader(layout: &Layout, lost: impl Fn() -> Vec<String>) -> Result<S
         };
         if let Some(Ok(status)) = found.first()
             && agreed(status)
+            && !join_all(left().map(|(_, client)| is_behind(client))).await.contains(&true)
         {
             return Ok(status.clone());
         }
@@ -61,9 +76,8 @@ pub async fn leader(layout: &Layout, lost: impl Fn() -> Vec<String>) -> Result<S
             true => MINORITY_MAX,
             false => LEADER_MAX,
         };
-        if start.elapsed() >= limit {
-            let left = clients.iter().filter(|(place, _)| !gone.contains(&place.name)).map(|(place, _)| *place);
-            let said = left.zip(&found).map(|(place, found)| format!("\n  {}: {}", place.name, said(found)));
+        if last_progress.elapsed() >= limit || start.elapsed() >= LOADING_MAX {
+            let said = left().zip(&found).map(|((place, _), found)| format!("\n  {}: {}", place.name, said(found)));
             let gone = gone.iter().map(|name| format!("\n  {name}: ended, and can't come back as it is"));
             return Err(Failure::Other(format!(
                 "the controllers haven't elected a leader{}",
@@ -72,6 +86,12 @@ pub async fn leader(layout: &Layout, lost: impl Fn() -> Vec<String>) -> Result<S
         }
         tokio::time::sleep(POLL).await;
     }
+}
+
+/// A strong read waits until the controller has applied all that is committed.
+async fn is_behind(client: &Client) -> bool {
+    let request = ListClustersRequest { max_results: Some(1), ..Default::default() };
+    matches!(client.ask(Kind::Read, request).await, Err(Failure::Unavailable(_)))
 }
 
 fn said(found: &Result<StatusResponse, Failure>) -> String {

@@ -78,6 +78,8 @@ pub struct Supervised {
 /// What became of it so far.
 #[derive(Debug, Default)]
 struct Past {
+    /// The id of its latest process, or 0.
+    process: AtomicU32,
     deaths: AtomicU32,
     ended_for_good: AtomicBool,
     removed: AtomicBool,
@@ -106,6 +108,11 @@ impl Supervised {
     #[must_use]
     pub fn name(&self) -> &str {
         &self.program.name
+    }
+
+    /// The id of its latest process, which may have ended.
+    pub(super) fn process(&self) -> Option<u32> {
+        Some(self.past.process.load(Ordering::Relaxed)).filter(|id| *id != 0)
     }
 
     /// How often it has died.
@@ -203,6 +210,7 @@ async fn keep(
             }
             continue;
         };
+        past.process.store(running.id().unwrap_or(0), Ordering::Relaxed);
         // `wait` would close it; it stays open for as long as the child shall run.
         let stdin = running.stdin.take();
         let started = Instant::now();

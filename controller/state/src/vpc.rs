@@ -27,6 +27,10 @@ pub struct KnownSubnet {
     pub is_default: bool,
 }
 
+fn derive(vpc: u64, what: &str) -> u64 {
+    SipHasher13::new_with_keys(vpc, 0).hash(what.as_bytes())
+}
+
 impl State {
     /// The id of the default VPC, which is the same in each region.
     #[must_use]
@@ -42,7 +46,19 @@ impl State {
 
     /// A number for something of the VPC's own, the same on each replica.
     pub fn of_vpc(&self, what: &str) -> u64 {
-        SipHasher13::new_with_keys(self.counters.vpc, 0).hash(what.as_bytes())
+        derive(self.counters.vpc, what)
+    }
+
+    /// The third number of the addresses in 127.31.0.0/16 at which load balancers and gateways begin.
+    #[must_use]
+    pub fn loopback_network(&self) -> u8 {
+        Self::loopback_network_of(self.counters.vpc)
+    }
+
+    /// The same for the cluster whose default VPC has this hexadecimal number in its id.
+    #[must_use]
+    pub fn loopback_network_of(vpc: u64) -> u8 {
+        derive(vpc, "load balancers").to_le_bytes()[0]
     }
 
     /// The id of the VPC's own subnet of a zone.

@@ -1,4 +1,4 @@
-"""A user without root runs the shop with `init` and `dev`. The arguments are the engines' image and Terraform's mirror."""
+"""A user without root runs two worktrees of the shop with `init` and `dev`. The arguments are the engines' image and Terraform's mirror."""
 
 import os
 import pathlib
@@ -9,7 +9,8 @@ import sys
 from harness import PROGRAM, await_empty_engine, curl, docker, run, until
 
 HOME = pathlib.Path("/srv/home")
-SHOP = HOME / "shop"
+SHOP = HOME / "main/shop"
+SECOND_SHOP = HOME / "feature/shop"
 DOCKER_GROUP = 2000
 
 
@@ -31,18 +32,27 @@ def make_home(mirror):
     os.chown("/run/docker.sock", 0, DOCKER_GROUP)
 
 
-def drydock(*arguments):
+def as_user(*command, folder):
     variables = {"HOME": str(HOME), "PATH": "/usr/local/bin:/usr/bin", "AWS_EC2_METADATA_DISABLED": "true"}
     user = {"user": 1000, "group": 1000, "extra_groups": [DOCKER_GROUP]}
-    return run(HOME / "drydock", *arguments, cwd=SHOP, env=variables, **user)
+    return run(*command, cwd=folder, env=variables, **user)
+
+
+def drydock(*arguments, folder=SHOP):
+    return as_user(HOME / "drydock", *arguments, folder=folder)
+
+
+def add_worktree():
+    for line in ("init", "add --force .", "-c user.name=user -c user.email=user@shop.test commit -m shop", "worktree add ../feature"):
+        as_user("git", *line.split(), folder=SHOP.parent)
 
 
 def project_files():
     return {path: path.is_file() and path.read_bytes() for path in SHOP.rglob("*")}
 
 
-def start_shop():
-    output = drydock("dev", "--once")
+def start_shop(folder=SHOP):
+    output = drydock("dev", "--once", folder=folder)
     url = re.search(r"http://\S+/orders", output)
     assert url, output
     return url[0]
@@ -59,9 +69,22 @@ curl("--data", "one book", orders)
 until(lambda: curl(orders) == "one book")
 assert drydock("service", "open", "web") + "/orders" == orders
 
+add_worktree()
+second_orders = start_shop(SECOND_SHOP)
+assert drydock("service", "open", "web", folder=SECOND_SHOP / "app") + "/orders" == second_orders != orders
+curl("--data", "one lamp", second_orders)
+until(lambda: curl(second_orders) == "one lamp")
+drydock("dev", "--destroy", folder=SECOND_SHOP)
+drydock("down", "--volumes", folder=SECOND_SHOP)
+assert curl(orders) == "one book"
+# The queue, the worker and the image are still there too.
+curl("--data", "one pen", orders)
+until(lambda: "one pen" in curl(orders))
+assert "ran" in drydock("run", "web", "--", "echo", "ran")
+
 drydock("down")
 assert start_shop() == orders
-until(lambda: curl(orders) == "one book")
+until(lambda: sorted(curl(orders).splitlines()) == ["one book", "one pen"])
 assert project_files() == files
 
 drydock("down", "--volumes")

@@ -45,6 +45,7 @@ pub(super) fn project(source: &Source, target: Target) -> Result<Project, Failur
                 definition.content = compose.variables(&[variable])?.remove(variable);
             }
             project.sources = sources::all(source, &folder);
+            project.folder = folder.clone();
         }
     }
     Ok(project)

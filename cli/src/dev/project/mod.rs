@@ -17,9 +17,9 @@ use crate::failure::Failure;
 use crate::load::request::{from_tree, read_text};
 
 /// The names of a project file. The first is the usual name, and wins.
-pub(super) const FILE_NAMES: [&str; 2] = ["drydock.yaml", "drydock.yml"];
+pub(crate) const FILE_NAMES: [&str; 2] = ["drydock.yaml", "drydock.yml"];
 /// The files that Compose looks for, in its order.
-pub(super) const COMPOSE_FILE_NAMES: [&str; 4] =
+pub(crate) const COMPOSE_FILE_NAMES: [&str; 4] =
     ["compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"];
 /// Characters of a project's name. A folder's longer name is cut, and a longer `name` is refused.
 const NAME_CHARS_MAX: usize = 40;
@@ -92,7 +92,7 @@ fn has_compose_services(text: &str) -> bool {
         && !["terraform", "cloudformation", "cdk", "compose"].iter().any(|key| keys.contains(key))
 }
 
-pub(super) fn first_file(folder: &Path, names: &[&str]) -> Option<PathBuf> {
+pub(crate) fn first_file(folder: &Path, names: &[&str]) -> Option<PathBuf> {
     names.iter().map(|name| folder.join(name)).find(|path| path.is_file())
 }
 

@@ -15,6 +15,7 @@ use crate::output::reminder::{Reminder, waiting_for};
 use crate::up::Arguments;
 use crate::up::console::Console;
 use crate::up::detached::{OTHER_START_MAX, Transcript};
+use crate::up::layout::AWS_PORT_DEFAULT;
 
 /// The timeout of a `docker` command, except for one that may pull an image.
 const COMMAND_MAX: Duration = Duration::from_secs(120);
@@ -37,12 +38,12 @@ async fn docker(words: &[&str]) -> Result<String, Failure> {
 }
 
 /// The volume that stands for a data folder.
-pub(in crate::up) struct Volume {
+pub(crate) struct Volume {
     name: String,
 }
 
 impl Volume {
-    pub(in crate::up) fn of(data_dir: Option<&Path>) -> Result<Self, Failure> {
+    pub(crate) fn of(data_dir: Option<&Path>) -> Result<Self, Failure> {
         launcher::volume_name(data_dir).map(|name| Self { name })
     }
 
@@ -53,7 +54,14 @@ impl Volume {
         Ok(ids.lines().map(str::to_owned).collect())
     }
 
-    async fn exists(&self) -> Result<bool, Failure> {
+    /// The address of the cluster's one port, if its container runs.
+    pub(crate) async fn published_address(&self) -> Result<Option<String>, Failure> {
+        let Some(id) = self.containers(&[]).await?.pop() else { return Ok(None) };
+        let addresses = docker(&["port", &id, &AWS_PORT_DEFAULT.to_string()]).await?;
+        Ok(addresses.lines().next().map(|address| address.replace("0.0.0.0:", "127.0.0.1:")))
+    }
+
+    pub(crate) async fn exists(&self) -> Result<bool, Failure> {
         Ok(docker(&["volume", "ls", "--quiet"]).await?.lines().any(|name| name == self.name))
     }
 

@@ -4,7 +4,7 @@
 //! only a [`front`]. It starts its own image again on the engine's network, and relays its ports to that inner container through a socket
 //! in their shared volume ([`relay`]). The inner container also outlives a front that is killed, for long enough to remove the tasks.
 
-pub(super) mod detached;
+pub(crate) mod detached;
 pub(super) mod front;
 pub(crate) mod health;
 pub(super) mod launcher;

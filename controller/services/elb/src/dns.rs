@@ -16,7 +16,7 @@ const FIRST: [u8; 2] = [127, 31];
 /// gives the same again to whoever creates the same again.
 pub(super) fn free_address(state: &State) -> Option<Ipv4Addr> {
     let taken: BTreeSet<Ipv4Addr> = state.scopes().flat_map(|scope| addresses(state, scope)).collect();
-    let begin = u8::try_from(state.of_vpc("load balancers") % 256).unwrap_or_default();
+    let begin = state.loopback_network();
     let networks = (0..=u8::MAX).map(|at| begin.wrapping_add(at));
     let [a, b] = FIRST;
     let mut all = networks.flat_map(|network| (1..u8::MAX).map(move |host| Ipv4Addr::new(a, b, network, host)));

@@ -23,7 +23,7 @@ pub fn new(apply: &Apply<'_>, kind: GatewayKind, arn: &str, id: &str) -> Option<
         id: id.to_owned(),
         account: apply.scope.account.clone(),
         // No load balancer gets the last address of a network. Clusters on one machine usually have different networks.
-        address: format!("127.31.{}.255", state.of_vpc("load balancers") % 256),
+        address: format!("127.31.{}.255", state.loopback_network()),
         port: (FIRST_PORT..FIRST_PORT + GATEWAYS_MAX).find(|port| !taken.contains(port))?,
         kind: kind.into(),
         ..Gateway::default()

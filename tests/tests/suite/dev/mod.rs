@@ -3,3 +3,5 @@
 mod commands;
 mod compose;
 mod isolation;
+mod outside;
+mod slow_start;

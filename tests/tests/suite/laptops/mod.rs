@@ -3,7 +3,10 @@
 
 mod image;
 mod one_port;
+mod outside;
+mod projects;
 mod routes;
+mod weights;
 
 use std::path::Path;
 use std::time::Duration;

@@ -95,7 +95,7 @@ async fn the_examples_are_applied_and_used_through_one_port() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "full"]
-async fn a_new_user_runs_the_shop_with_init_and_dev() -> Result<()> {
+async fn a_new_user_runs_two_worktrees_of_the_shop_and_destroys_one() -> Result<()> {
     run_with_terraform("new_user.py", Reach::Laptop).await
 }
 
@@ -110,11 +110,16 @@ async fn run_with_terraform(script: &str, reach: Reach) -> Result<()> {
     laptop.finish_with_script(&python, &format!("{script} {image} '{}'", mirror.display()), reach).await
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn dev_follows_saved_files() -> Result<()> {
+/// Runs a script that starts its clusters without Drydock's image.
+pub(super) async fn run_natively(script: &str) -> Result<()> {
     let Some(python) = python("boto3") else { return Ok(()) };
     let Some(laptop) = Laptop::start().await? else { return Ok(()) };
-    laptop.finish_with_script(&python, "saved_files.py", Reach::Laptop).await
+    laptop.finish_with_script(&python, script, Reach::Laptop).await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn dev_follows_saved_files() -> Result<()> {
+    run_natively("saved_files.py").await
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -21,6 +21,7 @@ use super::progress::Progress;
 use super::{Deployed, Site, files};
 use crate::dev::plan::Terraform;
 use crate::failure::Failure;
+use crate::output::words::name_of;
 
 /// Has a digest of the inputs and the services after a complete `apply`.
 const APPLIED_FILE: &str = "applied";
@@ -90,12 +91,29 @@ async fn digest(workspace: &Workspace<'_>, deployed: &Deployed) -> Result<String
     Ok(files::digest(&(workspace.digest(), settings)))
 }
 
+/// Whether a service has left the revision that the state has. If that happened before the `apply` ended, the digest doesn't show it.
+async fn was_rolled_back(site: &Site, deployed: &Deployed) -> Result<bool, Failure> {
+    let state: State = files::read_json(&site.state_folder.join(STATE_FILE))?;
+    let resources = state.resources.iter().filter(|resource| resource.mode == "managed");
+    let revisions: BTreeMap<&str, &str> = resources
+        .flat_map(|resource| &resource.instances)
+        .filter_map(|Instance { attributes }| {
+            Some((attributes["id"].as_str()?, name_of(attributes["task_definition"].as_str()?)))
+        })
+        .filter(|(_, definition)| definition.contains(':'))
+        .collect();
+    let services = deployed.describe_services(&site.context).await?;
+    Ok(services.iter().any(|service| {
+        revisions.get(service.service_arn()).is_some_and(|applied| *applied != name_of(service.task_definition()))
+    }))
+}
+
 pub(super) async fn deploy(stack: &Terraform, site: &Site) -> Result<Deployed, Failure> {
     let workspace = Workspace::open(stack, site).await?;
     let applied_file = site.state_folder.join(APPLIED_FILE);
     if let Some(applied) = files::read_optional(&applied_file)? {
         let deployed = read_state(site)?;
-        if applied == digest(&workspace, &deployed).await? {
+        if applied == digest(&workspace, &deployed).await? && !was_rolled_back(site, &deployed).await? {
             site.context.screen.note("The stack is up to date.");
             return Ok(deployed);
         }

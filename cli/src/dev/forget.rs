@@ -1,0 +1,41 @@
+//! Removes what `drydock dev` keeps outside a cluster, once the cluster's data is gone.
+
+use std::path::Path;
+
+use super::{images, state};
+use crate::failure::Failure;
+use crate::projects::registry::{OwnCluster, Registry};
+use crate::up::image;
+
+/// Removes the tools' states and the images, and frees the ports.
+pub(crate) async fn own_cluster(cluster: &OwnCluster) -> Result<(), Failure> {
+    if let Some(marks) = &cluster.marks {
+        state::remove_all(&marks.tag)?;
+        // A cluster of simulated containers needs no engine.
+        if let Ok(docker) = image::engine().await {
+            images::remove_others(&docker, &state::image_scope("*", &marks.tag), &[]).await?;
+        }
+    }
+    let (mut registry, lock) = Registry::lock()?;
+    registry.projects.retain(|project| project.cluster.as_ref().is_none_or(|own| own.id != cluster.id));
+    registry.write(&lock)
+}
+
+/// Lets all projects of the shared cluster get their own clusters.
+pub(crate) fn sharers() -> Result<(), Failure> {
+    release(|_| true)
+}
+
+/// The same for one project, if it is in the shared cluster.
+pub(super) fn sharer(folder: &Path) -> Result<(), Failure> {
+    release(|other| other == folder)
+}
+
+fn release(is_meant: impl Fn(&Path) -> bool) -> Result<(), Failure> {
+    if !Registry::read()?.sharers().any(|project| is_meant(&project.folder)) {
+        return Ok(());
+    }
+    let (mut registry, lock) = Registry::lock()?;
+    registry.projects.retain(|project| project.cluster.is_some() || !is_meant(&project.folder));
+    registry.write(&lock)
+}
