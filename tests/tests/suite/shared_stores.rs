@@ -1,0 +1,260 @@
+//! Streams and tables on real processes: through downtime, beside a neighbour that fills their store, after a restore, and during an
+//! upgrade.
+
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context as _, Result, ensure};
+use drydock_tests::aws_port::call_in;
+use drydock_tests::cluster::{Cluster, Options};
+use drydock_tests::dynamodb::{Table, key};
+use drydock_tests::ecs_client::SETTLE_MAX;
+use drydock_tests::{releases, wait};
+use serde_json::{Value, json};
+
+use crate::buckets::s3;
+
+/// The services' names in signatures, with the start of their targets.
+type Api = (&'static str, &'static str);
+const KINESIS: Api = ("kinesis", "Kinesis_20131202");
+const FIREHOSE: Api = ("firehose", "Firehose_20150804");
+const TABLE_STREAMS: Api = ("dynamodb", "DynamoDBStreams_20120810");
+
+fn alone() -> Options {
+    Options { controllers: 1, instances: 0, ..Options::default() }
+}
+
+fn address(cluster: &Cluster) -> &str {
+    &cluster.controllers[0].aws_address
+}
+
+fn call(cluster: &Cluster, (service, prefix): Api, operation: &str, request: &Value) -> Result<Value> {
+    let answer = call_in(address(cluster), &format!("us-east-1/{service}"), &format!("{prefix}.{operation}"), request)?;
+    ensure!(answer.status == 200, "{operation}: {}", answer.body);
+    answer.json()
+}
+
+fn item(number: u64, bytes: usize) -> Value {
+    let mut item = key("a", number);
+    item["data"] = json!({ "S": "x".repeat(bytes) });
+    json!({ "Item": item })
+}
+
+fn orders(cluster: &Cluster) -> Table {
+    Table::at(address(cluster), "orders")
+}
+
+/// Creates the table `orders`, and returns a request for an iterator at the start of its stream.
+async fn create_orders(cluster: &Cluster) -> Result<Value> {
+    let stream = json!({ "StreamSpecification": { "StreamEnabled": true, "StreamViewType": "NEW_IMAGE" } });
+    let table = Table::create(address(cluster), "orders").await?.call("UpdateTable", stream).await?;
+    let arn = &table["TableDescription"]["LatestStreamArn"];
+    let described = call(cluster, TABLE_STREAMS, "DescribeStream", &json!({ "StreamArn": arn }))?;
+    let shard = &described["StreamDescription"]["Shards"][0]["ShardId"];
+    Ok(json!({ "StreamArn": arn, "ShardId": shard, "ShardIteratorType": "TRIM_HORIZON" }))
+}
+
+fn changes(cluster: &Cluster, start: &Value) -> Result<Vec<Value>> {
+    let iterator = call(cluster, TABLE_STREAMS, "GetShardIterator", start)?;
+    Ok(serde_json::from_value(call(cluster, TABLE_STREAMS, "GetRecords", &iterator)?["Records"].take())?)
+}
+
+/// Starts a cluster with the program of a release. `None` if the releases aren't available.
+async fn start_release(commit: &str, controllers: usize, folder: &Path) -> Result<Option<Cluster>> {
+    let Some(release) = releases::all()?.into_iter().find(|release| release.name == commit) else { return Ok(None) };
+    Cluster::start(Options { program: release.unpack(folder)?, controllers, ..alone() }).await.map(Some)
+}
+
+async fn restart(cluster: &mut Cluster, program: &Path) -> Result<()> {
+    for controller in &mut cluster.controllers {
+        controller.kill()?;
+        controller.program = program.to_owned();
+    }
+    for controller in &mut cluster.controllers {
+        // A child that another thread has just forked may still hold a new script open.
+        wait::holds("the controller starts", SETTLE_MAX, async || controller.start()).await?;
+    }
+    cluster.ready().await
+}
+
+async fn records_survive_two_days_of_downtime(mut cluster: Cluster) -> Result<()> {
+    let library = format!("/usr/lib/{}-linux-gnu/faketime/libfaketimeMT.so.1", std::env::consts::ARCH);
+    if !Path::new(&library).exists() {
+        drydock_tests::skipped("libfaketime isn't installed");
+        return cluster.finish().await;
+    }
+    let start = create_orders(&cluster).await?;
+    orders(&cluster).call("PutItem", item(0, 1)).await?;
+    let first = changes(&cluster, &start)?.remove(0);
+    s3(&cluster.controllers[0], "PUT /archive", &[], b"").await?;
+    let bucket = json!({ "RoleARN": "arn:aws:iam::000000000000:role/r", "BucketARN": "arn:aws:s3:::archive" });
+    call(
+        &cluster,
+        FIREHOSE,
+        "CreateDeliveryStream",
+        &json!({ "DeliveryStreamName": "d", "ExtendedS3DestinationConfiguration": bucket }),
+    )?;
+    call(&cluster, FIREHOSE, "PutRecord", &json!({ "DeliveryStreamName": "d", "Record": { "Data": "AAAA" } }))?;
+
+    let later = cluster.folder().join("two-days-later");
+    let settings = format!("LD_PRELOAD='{library}' FAKETIME=+2d FAKETIME_DONT_FAKE_MONOTONIC=1");
+    std::fs::write(&later, format!("#!/bin/sh\n{settings} exec '{}' \"$@\"\n", drydock_tests::binary().display()))?;
+    std::fs::set_permissions(&later, std::fs::Permissions::from_mode(0o755))?;
+    restart(&mut cluster, &later).await?;
+    let time = |change: &Value| change["dynamodb"]["ApproximateCreationDateTime"].as_f64().context("no time");
+    let mut number = 0;
+    wait::holds("a change gets the new date", SETTLE_MAX, async || {
+        number += 1;
+        orders(&cluster).call("PutItem", item(number, 1)).await?;
+        let last = changes(&cluster, &start)?.pop().context("no change")?;
+        ensure!(time(&last)? > time(&first)? + 86_400.0, "{last}");
+        Ok(())
+    })
+    .await?;
+    assert_eq!(changes(&cluster, &start)?[0], first);
+    wait::holds("Firehose delivers", SETTLE_MAX, async || {
+        let listed = String::from_utf8(s3(&cluster.controllers[0], "GET /archive", &[], b"").await?.body)?;
+        ensure!(listed.contains("<Size>3</Size>"), "{listed}");
+        Ok(())
+    })
+    .await?;
+    cluster.finish().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn retention_counts_running_time() -> Result<()> {
+    records_survive_two_days_of_downtime(Cluster::start(alone()).await?).await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn records_of_the_fourth_release_survive_an_upgrade_two_days_later() -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let Some(cluster) = start_release("2459d48", 3, folder.path()).await? else { return Ok(()) };
+    records_survive_two_days_of_downtime(cluster).await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_reader_with_a_checkpoint_from_after_the_backup_gets_every_new_record() -> Result<()> {
+    let mut cluster = Cluster::start(alone()).await?;
+    let mut start = create_orders(&cluster).await?;
+    let backup = cluster.folder().join("backup").display().to_string();
+    cluster.command(&["controller", "backup", &backup])?.ok()?;
+    orders(&cluster).call("PutItem", item(0, 1)).await?;
+    start["SequenceNumber"] = changes(&cluster, &start)?[0]["dynamodb"]["SequenceNumber"].take();
+    start["ShardIteratorType"] = "AFTER_SEQUENCE_NUMBER".into();
+
+    cluster.controllers[0].kill()?;
+    let folder = cluster.controllers[0].data_dir.display().to_string();
+    std::fs::remove_dir_all(&folder)?;
+    cluster.command(&["controller", "restore", "--data-dir", &folder, &backup])?.ok()?;
+    cluster.controllers[0].start()?;
+    cluster.ready().await?;
+    for number in 1..=3 {
+        orders(&cluster).call("PutItem", item(number, 1)).await?;
+    }
+    assert_eq!(changes(&cluster, &start)?.len(), 3);
+    cluster.finish().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn a_busy_stream_loses_its_own_records_and_status_fails_until_the_loss_is_dismissed() -> Result<()> {
+    let cluster = Cluster::start(alone()).await?;
+    let start = create_orders(&cluster).await?;
+    for number in 0..40 {
+        orders(&cluster).call("PutItem", item(number, 300_000)).await?;
+    }
+    call(&cluster, KINESIS, "CreateStream", &json!({ "StreamName": "busy", "ShardCount": 64 }))?;
+    let mut record = json!({ "StreamName": "busy", "Data": "AAAA".repeat(100_000) });
+    for number in 0..870 {
+        record["PartitionKey"] = number.to_string().into();
+        call(&cluster, KINESIS, "PutRecord", &record)?;
+    }
+    assert_eq!(changes(&cluster, &start)?[0]["dynamodb"]["Keys"], key("a", 0));
+    let status = cluster.command(&["status"])?;
+    assert!(status.code == 1 && status.stderr.contains("stream/busy has lost"), "{status:?}");
+    crate::says(&cluster, &["check", "dismiss", "records-lost:busy"], &["matches 1 finding"]).await?;
+    cluster.command(&["status"])?.ok()?;
+    cluster.finish().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn a_full_table_leaves_room_for_another_and_status_fails_until_it_is_deleted() -> Result<()> {
+    let cluster = Cluster::start(alone()).await?;
+    let mut large = Table::create(address(&cluster), "large").await?;
+    for number in 0..670 {
+        large.call("PutItem", item(number, 400_000)).await?;
+    }
+    ensure!(large.call("PutItem", item(670, 400_000)).await.is_err(), "the table isn't full");
+    Table::create(address(&cluster), "small").await?.call("PutItem", item(0, 400_000)).await?;
+    let status = cluster.command(&["status"])?;
+    assert!(status.code == 1 && status.stderr.contains("The table large"), "{status:?}");
+    large.call("DeleteTable", json!({})).await?;
+    wait::holds("status succeeds", SETTLE_MAX, async || cluster.command(&["status"])?.ok().map(drop)).await?;
+    cluster.finish().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn other_tables_are_read_while_a_large_table_is_copied_and_changed() -> Result<()> {
+    let cluster = Cluster::start(alone()).await?;
+    let mut large = Table::create(address(&cluster), "large").await?;
+    for number in 0..100 {
+        let mut request = item(number, 120_000);
+        request["Item"]["numbers"] = json!({ "L": vec![json!({ "N": "1" }); 2_000] });
+        large.call("PutItem", request).await?;
+    }
+    let mut small = Table::create(address(&cluster), "small").await?;
+    let query =
+        json!({ "KeyConditionExpression": "pk = :a", "ExpressionAttributeValues": { ":a": { "S": "a" } }, "Limit": 1 });
+    let begun = Instant::now();
+    let mut reader = Table::at(address(&cluster), "large");
+    let request = query.clone();
+    let first_query = tokio::spawn(async move { reader.call("Query", request).await });
+    let mut longest = Duration::ZERO;
+    let mut deleted = 0;
+    while !first_query.is_finished() {
+        let asked = Instant::now();
+        small.call("Query", query.clone()).await?;
+        longest = longest.max(asked.elapsed());
+        if deleted < 10 {
+            large.call("DeleteItem", json!({ "Key": key("a", deleted) })).await?;
+            deleted += 1;
+            large.call("PutItem", item(deleted, 1)).await?;
+        }
+    }
+    assert_eq!(first_query.await??["Count"], 1);
+    assert!(longest < begun.elapsed() / 2, "a query took {longest:?} of {:?}", begun.elapsed());
+    let mut reader = Table::at(address(&cluster), "large");
+    assert_eq!(reader.call("Query", query).await?["Items"][0], item(deleted, 1)["Item"]);
+    cluster.finish().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn reads_and_refused_writes_of_items_leave_the_way_back_to_the_third_release() -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let Some(mut cluster) = start_release("dccfcb3", 1, folder.path()).await? else { return Ok(()) };
+    let released = cluster.controllers[0].program.clone();
+    Table::create(address(&cluster), "orders").await?.call("PutItem", item(0, 1)).await?;
+    restart(&mut cluster, &drydock_tests::binary()).await?;
+    let missing = Table::at(address(&cluster), "missing").ask("Scan", json!({})).await?;
+    assert!(missing.to_string().contains("ResourceNotFoundException"), "{missing}");
+    assert_eq!(orders(&cluster).call("Scan", json!({})).await?["Items"], json!([item(0, 1)["Item"]]));
+    orders(&cluster).call("PutItem", item(1, 1)).await?;
+    assert_eq!(orders(&cluster).call("Scan", json!({})).await?["Count"], 2);
+    let create = |number| json!({ "Key": key("a", number), "ConditionExpression": "attribute_not_exists(pk)" });
+    let refusal = orders(&cluster).ask("UpdateItem", create(0)).await?;
+    assert!(refusal.to_string().contains("ConditionalCheckFailedException"), "{refusal}");
+    assert!(!cluster.controllers[0].said().contains("the upgrade ends"));
+
+    restart(&mut cluster, &released).await?;
+    assert_eq!(orders(&cluster).call("GetItem", json!({ "Key": key("a", 1) })).await?, item(1, 1));
+    restart(&mut cluster, &drydock_tests::binary()).await?;
+    orders(&cluster).call("UpdateItem", create(2)).await?;
+    assert_eq!(orders(&cluster).call("Scan", json!({})).await?["Count"], 3);
+    cluster.finish().await
+}
