@@ -178,6 +178,12 @@ impl StateMachine for Machine {
         chunks: &mut dyn Iterator<Item = Result<Vec<u8>, SnapshotError>>,
     ) -> Result<(), Halt> {
         self.state = import(index, chunks)?;
+        if self.state.lacks_agent_hashes() {
+            tracing::warn!(
+                "an earlier release has left the agentHash of a container instance out of its snapshot: this replica isn't \
+                 compared with the others until the instances that were registered through the API are deregistered"
+            );
+        }
         self.metrics.raft.snapshots_restored.inc();
         self.new_events.clear();
         self.new_dirty.clear();

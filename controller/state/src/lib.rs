@@ -22,6 +22,7 @@ mod cache;
 pub mod capacity;
 mod census;
 mod changes;
+mod checkpoints;
 pub mod codec;
 pub mod command;
 pub mod containment;

@@ -130,6 +130,7 @@ impl State {
             scopes: self.scopes.iter().map(scope).collect(),
             checkpoints: self.checkpoints.iter().map(checkpoint).collect(),
             names: self.wire_names(),
+            lacks_agent_hashes: self.lacks_agent_hashes,
         }
     }
 
@@ -249,6 +250,7 @@ impl Import {
             schema: counters.schema,
         };
         self.state.settings = from_settings(&settings);
+        self.state.lacks_agent_hashes = header.lacks_agent_hashes;
         let names = header.names.map(from_names).transpose();
         let names = names.map_err(|bad| ImportError::Unreadable { chunk: 0, reason: bad.0 })?;
         self.state.names = Arc::new(names.unwrap_or_default());
@@ -288,9 +290,12 @@ impl Import {
         self.state.settle_network();
         let trailer = self.trailer.ok_or(ImportError::Incomplete("it doesn't end with its trailer"))?;
         let (rows, found) = (self.state.row_count(), self.state.digest());
-        if (rows, found) != (trailer.rows, trailer.digest) {
+        // The file's own checksums still reveal damage in a snapshot whose digest is excused.
+        let is_excused = || self.state.schema() < SCHEMA_KEPT_DATA && self.state.may_have_lost_agent_hashes();
+        if rows != trailer.rows || (found != trailer.digest && !is_excused()) {
             return Err(ImportError::Digest { rows, found, expected_rows: trailer.rows, expected: trailer.digest });
         }
+        self.state.lacks_agent_hashes |= found != trailer.digest;
         Ok(self.state)
     }
 }

@@ -50,6 +50,8 @@ macro_rules! tables {
             pub(crate) settings: Settings,
             pub(crate) counters: Counters,
             pub(crate) checkpoints: OrdMap<u64, u64>,
+            /// See [`State::lacks_agent_hashes`].
+            pub(crate) lacks_agent_hashes: bool,
             /// Derived from the tables: not part of snapshots or digests.
             pub(crate) index: Indices,
             pub(crate) attached: Attached,

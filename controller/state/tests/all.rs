@@ -16,6 +16,7 @@ mod logs;
 mod protection;
 mod query;
 mod quotas;
+mod round_trip;
 mod rules;
 mod secrets;
 mod services;

@@ -1,8 +1,11 @@
 //! Snapshots: what is written is read, whole or not at all.
 
-use drydock_state::{Command, ImportError, State};
+use drydock_proto::state::{Chunk, chunk};
+use drydock_state::command::{SCHEMA_KEPT_DATA, SCHEMA_STRICTER};
+use drydock_state::{CHECKPOINT_EVERY, Command, ImportError, Outcome, State};
 use drydock_world::World;
 use drydock_world::script::step;
+use prost::Message as _;
 
 fn filled() -> World {
     let mut world = World::default();
@@ -61,13 +64,51 @@ fn chunks_are_bounded() {
     assert!(sizes.iter().all(|size| *size < drydock_state::CHUNK_BYTES * 2), "{sizes:?}");
 }
 
-#[test]
-fn an_instance_keeps_its_agent_hash() {
-    let mut world = World::default();
+/// A state with an instance that has an `agentHash`, and the snapshot that release 0.3.0 would make of it.
+fn without_agent_hash(schema: u32) -> (World, Vec<Vec<u8>>) {
+    let mut world = World::default().at_schema(schema);
     world.cluster("default");
     let request = r#"{"versionInfo": {"agentHash": "4023248"}, "totalResources": [
         {"name": "CPU", "type": "INTEGER", "integerValue": 1024}, {"name": "MEMORY", "type": "INTEGER", "integerValue": 1024}]}"#;
     world.apply(Command::RegisterContainerInstance(serde_json::from_str(request).unwrap()));
-    let imported = State::import(world.state.export()).unwrap();
-    assert_eq!(imported.all_instances().next().unwrap().info.agent_hash.as_deref(), Some("4023248"));
+    let mut chunks: Vec<Vec<u8>> = world.state.export().collect();
+    let mut chunk = Chunk::decode(&*chunks[1]).unwrap();
+    let Some(chunk::Chunk::Rows(rows)) = &mut chunk.chunk else { panic!("{chunk:?}") };
+    assert_eq!(rows.instances[0].agent_hash.take().as_deref(), Some("4023248"));
+    chunks[1] = chunk.encode_to_vec();
+    (world, chunks)
+}
+
+#[test]
+fn a_replica_that_has_lost_an_agent_hash_is_compared_again_once_the_instance_is_gone() {
+    let (mut leader, chunks) = without_agent_hash(SCHEMA_STRICTER);
+    assert!(!State::import(leader.state.export()).unwrap().lacks_agent_hashes());
+    let mut replica = leader.clone();
+    replica.state = State::import(&chunks).unwrap();
+    for (command, is_compared) in [(Command::NewEpoch, false), (Command::Reset, true)] {
+        replica.state = State::import(replica.state.export()).unwrap();
+        for world in [&mut leader, &mut replica] {
+            world.apply(command.clone());
+            (0..CHECKPOINT_EVERY).for_each(|_| drop(world.apply(Command::NewEpoch)));
+        }
+        let (index, digest) = leader.state.latest_checkpoint().unwrap();
+        leader.apply(Command::Checkpoint { index, digest });
+        assert_eq!(replica.apply(Command::Checkpoint { index, digest }), Outcome::Checked(is_compared));
+        assert_eq!(replica.state.lacks_agent_hashes(), !is_compared);
+    }
+}
+
+#[test]
+fn a_wrong_digest_is_excused_only_where_a_release_may_have_lost_an_agent_hash() {
+    let (_, chunks) = without_agent_hash(SCHEMA_KEPT_DATA);
+    assert!(matches!(State::import(&chunks), Err(ImportError::Digest { .. })));
+
+    let (mut world, old_chunks) = without_agent_hash(SCHEMA_STRICTER);
+    step(&mut world, "join a");
+    let mut chunks: Vec<Vec<u8>> = world.state.export().collect();
+    let lacks_a_row = [&chunks[0], &old_chunks[1], &chunks[2]];
+    assert!(matches!(State::import(lacks_a_row), Err(ImportError::Digest { .. })));
+    let at = chunks[1].windows(7).position(|bytes| bytes == b"4023248").unwrap();
+    chunks[1][at] = b'5';
+    assert!(matches!(State::import(&chunks), Err(ImportError::Digest { .. })));
 }

@@ -219,11 +219,7 @@ impl State {
             return Err(Halt::OutOfOrder { index, last });
         }
         if last > 0 && index / CHECKPOINT_EVERY != last / CHECKPOINT_EVERY {
-            self.checkpoints.insert(last, self.digest());
-            while self.checkpoints.len() > CHECKPOINTS_MAX {
-                let Some((oldest, _)) = self.checkpoints.get_min().copied() else { break };
-                self.checkpoints.remove(&oldest);
-            }
+            self.take_checkpoint(last);
         }
         self.counters.applied_index = index;
         self.counters.applied_term = term;
