@@ -230,3 +230,35 @@ async fn boto3_and_terraform_deploy_stacks() -> Result<()> {
     assert!(!cluster.run("stack list")?.contains("by-terraform"));
     cluster.finish().await
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_renamed_listener_is_refused_and_stays() -> Result<()> {
+    let cluster = Cluster::start(Options { controllers: 1, instances: 0, ..Options::default() }).await?;
+    let file = cluster.folder().join("site.json").display().to_string();
+    let deploy = |listener: &str| {
+        let template = json!({ "Resources": {
+            "Vpc": { "Type": "AWS::EC2::VPC", "Properties": { "CidrBlock": "10.9.0.0/16" } },
+            "Subnet": { "Type": "AWS::EC2::Subnet", "Properties": { "VpcId": { "Ref": "Vpc" }, "CidrBlock": "10.9.0.0/24" } },
+            "Balancer": { "Type": "AWS::ElasticLoadBalancingV2::LoadBalancer", "Properties": {
+                "Type": "network", "Scheme": "internal", "Subnets": [{ "Ref": "Subnet" }],
+            } },
+            "Group": { "Type": "AWS::ElasticLoadBalancingV2::TargetGroup", "Properties": {
+                "VpcId": { "Ref": "Vpc" }, "Port": 80, "Protocol": "TCP",
+            } },
+            listener: { "Type": "AWS::ElasticLoadBalancingV2::Listener", "Properties": {
+                "LoadBalancerArn": { "Ref": "Balancer" }, "Port": 80, "Protocol": "TCP",
+                "DefaultActions": [{ "Type": "forward", "TargetGroupArn": { "Ref": "Group" } }],
+            } },
+        } });
+        std::fs::write(&file, template.to_string())?;
+        cluster.command(&["stack", "deploy", "site", "--file", &file])
+    };
+    deploy("Listener")?.ok()?;
+    let renamed = deploy("Renamed")?;
+    assert!(cluster.run("stack drift site")?.contains("match the template"));
+    assert!(
+        renamed.code != 0 && format!("{renamed:?}").contains("already exists in stack site, as Listener"),
+        "{renamed:?}"
+    );
+    cluster.finish().await
+}

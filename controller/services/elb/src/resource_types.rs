@@ -28,7 +28,11 @@ pub(crate) const TYPES: &[ResourceType] = &[
     ResourceType::new("AWS::ElasticLoadBalancingV2::ListenerRule", put_rule, |run| delete(run, "Rule"))
         .read(|run| describe(run, "Rule")),
     ResourceType::new("AWS::ElasticLoadBalancingV2::ListenerCertificate", put_certificates, |run| {
-        run.remove(&operation("RemoveListenerCertificates"), run.request("Certificates ListenerArn", Value::Null))
+        // One call for each, so that a certificate can move to another resource of the stack.
+        drydock_kit::resources::items(run.get("Certificates")).iter().try_for_each(|certificate| {
+            let request = run.request("ListenerArn", json!({ "Certificates": [certificate] }));
+            run.remove(&operation("RemoveListenerCertificates"), request)
+        })
     }),
     ResourceType::new("AWS::ElasticLoadBalancingV2::TrustStore", put_trust_store, |run| delete(run, "TrustStore"))
         .named("Name", 32)

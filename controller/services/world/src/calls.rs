@@ -119,7 +119,7 @@ impl World {
         answer::check(&request)?;
         let seed = self.log.len() as u128;
         (self.prepare)(Query::at(&self.state, scope, self.now), seed, &mut request)?;
-        let envelope = self.envelope(answer::command(&self.state, scope, request, seed)?);
+        let envelope = self.envelope((self.command)(&self.state, scope, request, seed)?);
         // The leader refuses a command that doesn't fit into an entry.
         codec::encode(&envelope).map_err(|error| AwsError::client(error.to_string()))?;
         Ok(envelope.command)

@@ -56,6 +56,8 @@ pub struct World {
     pub function: fn(&Invocation) -> Result<FunctionReply, AwsError>,
     /// Plays the leader, which completes a write between the entrance and the log. The number differs for each entry.
     pub prepare: fn(Query<'_>, u128, &mut Request) -> Result<(), AwsError>,
+    /// Makes the command of a write. By default, the services that need a key for secrets have none.
+    pub command: fn(&State, &Scope, Request, u128) -> Result<Command, AwsError>,
     /// The invocations that timers have made.
     pub invoked: Vec<Invocation>,
     /// The region and account of requests.
@@ -86,6 +88,7 @@ impl Default for World {
             schema: drydock_state::command::SCHEMA,
             function: |call| Ok(FunctionReply { payload: call.payload.clone().into(), ..FunctionReply::default() }),
             prepare: |_, _, _| Ok(()),
+            command: drydock_requests::answer::command,
             invoked: Vec::new(),
             scope: scope(),
             succeeded: BTreeSet::new(),

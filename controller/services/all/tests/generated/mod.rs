@@ -25,7 +25,7 @@ struct Example {
 }
 
 /// Plays the leader for the services whose writes it completes.
-fn prepare(query: Query<'_>, seed: u128, request: &mut Request) -> Result<(), AwsError> {
+pub(crate) fn prepare(query: Query<'_>, seed: u128, request: &mut Request) -> Result<(), AwsError> {
     crate::stacks::propose(query, seed, request)?;
     databases::provide(query, seed, request)
 }

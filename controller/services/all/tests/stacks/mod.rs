@@ -11,6 +11,7 @@ mod omissions;
 mod operations;
 mod recordings;
 mod refactors;
+mod renames;
 mod sam;
 mod sam_translator;
 mod templates;

@@ -10,7 +10,7 @@ use sha2::{Digest as _, Sha256};
 use crate::proto::state::{Stack, StackCall, StackCallResult, StackPlan, StackResource};
 use crate::{PACKAGE, json};
 
-fn digest(operation: &str, request: &Value) -> String {
+pub(super) fn digest(operation: &str, request: &Value) -> String {
     let mut request = request.clone();
     request.sort_all_objects();
     Sha256::digest(format!("{operation} {request}"))[..12]

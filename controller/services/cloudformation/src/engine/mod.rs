@@ -3,6 +3,7 @@
 
 pub(crate) mod calls;
 pub(crate) mod steps;
+mod twins;
 pub(crate) mod values;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -37,6 +38,7 @@ struct Round<'a> {
     /// By their keys.
     resources: BTreeMap<String, StackResource>,
     changed: BTreeSet<String>,
+    declared: twins::Declared,
     bytes: usize,
     result: StackRound,
 }
@@ -101,6 +103,7 @@ impl<'a> Round<'a> {
             plan,
             resources: all.into_iter().map(|resource| (resource.key(), resource)).collect(),
             changed: BTreeSet::new(),
+            declared: twins::Declared::default(),
             bytes: 0,
             result: StackRound::default(),
         }

@@ -63,7 +63,7 @@ impl Round<'_> {
         types::find(Registry::of(self.query.state), name)
     }
 
-    fn save(&mut self, resource: StackResource) {
+    pub(super) fn save(&mut self, resource: StackResource) {
         self.bytes += resource.encoded_len();
         self.changed.insert(resource.key());
         self.resources.insert(resource.key(), resource);
@@ -130,6 +130,9 @@ impl Round<'_> {
                     .filter(|one| !one.physical_id.is_empty())
                     .max_by_key(|one| one.serial);
                 replaced.map(|one| StackResource { is_retired: false, ..one.clone() })
+            }
+            Some(known) if is_rollback && self.is_overwritten(&known) => {
+                Some(StackResource { is_damaged: true, ..known })
             }
             known => known,
         };
@@ -343,6 +346,13 @@ impl Round<'_> {
             self.announce(&mut resource, status, "");
             return self.forget(key);
         }
+        if let Some(heir) = self.heir(&resource).or_else(|| self.pass_to_borrower(&resource)) {
+            let reason = format!(
+                "The resource is kept, because the stack still declares it as {heir}. On AWS, such an update may fail or delete it."
+            );
+            self.announce(&mut resource, "DELETE_SKIPPED", &reason);
+            return self.forget(key);
+        }
         let action = if policy == Some("Snapshot") && !is_undoing && resource.status != "CREATE_FAILED" {
             Action::Snapshot
         } else {
@@ -376,6 +386,13 @@ impl Round<'_> {
         {
             *init = evaluated;
         }
+        let journal = |operation: &str, request: &Value| {
+            // A twin may have taken over a part of the resource, such as a policy's copy in one of its roles.
+            if purpose == Purpose::Delete && self.owner(resource, &calls::digest(operation, request)).is_some() {
+                return Some((step.started_at, Ok(Value::Null)));
+            }
+            calls::look_up(&self.query, &results, operation, request)
+        };
         let run = Run {
             purpose,
             before: &before,
@@ -383,7 +400,7 @@ impl Round<'_> {
             started_at: step.started_at,
             signals: step.signals.len(),
             is_first: results.is_empty(),
-            journal: &|operation, request| calls::look_up(&self.query, &results, operation, request),
+            journal: &journal,
             report: RefCell::new(super::values::report(resource)),
             ..values.reading(resource, &properties)
         };
@@ -395,6 +412,11 @@ impl Round<'_> {
             Some(kind) => (kind.put)(&run),
             None => Err(Stop::failed("This release doesn't have the resource's type.")),
         };
+        if resource.physical_id.is_empty()
+            && let Some(refusal) = self.clash(resource, &run.id())
+        {
+            return (Err(Stop::Failed(refusal)), Report::default(), false);
+        }
         (result, run.report.into_inner(), results.values().any(|result| result.exception.is_empty()))
     }
 
