@@ -11,7 +11,8 @@ pub use apis::apis;
 use drydock_kit::functions::Invocation;
 pub use drydock_kit::table::Audience;
 use drydock_kit::table::{Members, Operation};
-use drydock_kit::{Actor, AwsError, Bounds, ExceptionName, Registry, refused};
+use drydock_kit::{Actor, AwsError, Bounds, ExceptionName, Registry, SCHEMA_STRICTER, refused};
+use drydock_state::services::Services as _;
 pub use rejection::Rejection;
 use serde_json::Value;
 
@@ -25,6 +26,8 @@ struct Entrance<'a> {
     is_of_aws: bool,
     invalid: ExceptionName,
     bounds: &'static [Bounds],
+    /// See [`admit_loosely`].
+    is_loose: bool,
 }
 
 /// Reads a request from AWS's JSON. Fields that the operation doesn't have are dropped, as on AWS.
@@ -74,10 +77,30 @@ pub fn read(
 /// # Errors
 /// See [`read`].
 pub fn admit(registry: &Registry, request: &Request) -> Result<Option<Request>, AwsError> {
+    admit_at(&Entrance::to(registry, request.name().0), request)
+}
+
+/// A second chance for a request that [`admit`] has refused. Release 0.3.0 didn't hold gRPC clients to AWS's model, so its operations
+/// still take requests that lack required members, or have values outside the model's enums and bounds.
+#[must_use]
+pub fn admit_loosely(registry: &Registry, request: &Request) -> Option<Request> {
     let (package, operation) = request.name();
-    let entrance = Entrance::to(registry, package);
+    let was_unchecked = match request.of_table() {
+        Some(_) => registry.table(package)?.operation(operation)?.in_schema(SCHEMA_STRICTER).is_some(),
+        None => !request.is_write() || registry.since(request.method()) <= SCHEMA_STRICTER,
+    };
+    if !was_unchecked {
+        return None;
+    }
+    let entrance = Entrance { is_loose: true, bounds: &[], ..Entrance::to(registry, package) };
+    let replacement = admit_at(&entrance, request).ok()?;
+    Some(replacement.unwrap_or_else(|| request.clone()))
+}
+
+fn admit_at(entrance: &Entrance<'_>, request: &Request) -> Result<Option<Request>, AwsError> {
+    let (package, operation) = request.name();
     if let Some([.., json]) = request.of_table() {
-        let declaration = registry.table(package).and_then(|table| table.operation(operation));
+        let declaration = entrance.registry.table(package).and_then(|table| table.operation(operation));
         // Release 0.2.0 took PurgeQueue as a read, because its queues were always empty.
         let has_right_rpc =
             |known: &&Operation| known.does.is_write() == request.is_write() || operation == "PurgeQueue";
@@ -116,7 +139,14 @@ impl<'a> Entrance<'a> {
     fn to(registry: &'a Registry, package: &'a str) -> Self {
         let api = apis(registry).find(|api| api.package == package);
         let invalid = api.map_or(ExceptionName::Validation, |api| api.invalid);
-        Self { registry, package, is_of_aws: api.is_some(), invalid, bounds: api.map_or(&[], |api| api.bounds) }
+        Self {
+            registry,
+            package,
+            is_of_aws: api.is_some(),
+            invalid,
+            bounds: api.map_or(&[], |api| api.bounds),
+            is_loose: false,
+        }
     }
 
     fn unknown(&self, operation: &str) -> AwsError {
@@ -136,7 +166,12 @@ impl<'a> Entrance<'a> {
         let mut fields = match operation.audience {
             Audience::Aws => {
                 let model = self.registry.model(self.package).ok_or_else(unknown)?;
-                model.held(operation.name, document).map_err(|misfit| Rejection::misfit(misfit, self.invalid))?
+                let held = if self.is_loose {
+                    model.held_loosely(operation.name, document)
+                } else {
+                    model.held(operation.name, document)
+                };
+                held.map_err(|misfit| Rejection::misfit(misfit, self.invalid))?
             }
             Audience::Grpc => Members::new().into(),
             Audience::Controllers => parse(document)?.into(),

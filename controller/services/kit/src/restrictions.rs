@@ -29,9 +29,14 @@ pub(crate) static SERVICE: Service = Service {
             Ok::<_, AwsError>(())
         })
     })],
+    restrictions: &[&OUTSIDE_MODEL],
     kinds: &[DocumentKind::of::<ToleratedRequest>()],
     ..Service::new(&[], &[], |_| SCHEMA_KEPT_DATA)
 };
+
+/// A gRPC client has sent a request that doesn't fit AWS's model. The record's resource is the operation.
+pub static OUTSIDE_MODEL: Restriction =
+    Restriction { name: "outside-model", resource_type: "AWS::API::Operation", ..Restriction::OF_SHELL };
 
 /// One of AWS's rules.
 pub struct Restriction {

@@ -6,6 +6,8 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use bytes::Bytes;
+use drydock_kit::restrictions::OUTSIDE_MODEL;
+use drydock_kit::{AwsError, Query};
 use drydock_proto::Encoded;
 use drydock_requests::{Request as Operation, entrance};
 use drydock_services::ALL;
@@ -28,7 +30,7 @@ use crate::requests::caller::Caller;
 use crate::requests::context::{Freshness, named_scope, with_index};
 use crate::requests::errors::{ApiError, EXCEPTION_KEY};
 use crate::requests::write::Answer;
-use crate::services::Client;
+use crate::services::{Client, restrictions};
 
 /// Whether a path is that of one of ECS's own writes. Their work is small, unlike that of a long list or a template.
 pub(crate) fn is_ecs_write(path: &str) -> bool {
@@ -111,14 +113,57 @@ impl Handler {
         if let Some(scope) = named_scope(metadata, &self.core.scope)? {
             caller = caller.within(scope);
         }
-        let admission = entrance::admit(&ALL, &operation);
-        if admission.is_err() {
-            // A caller who lacks the permission is told so and audited, whatever else is wrong with the request.
-            self.core.authorize_request(&mut caller, &operation)?;
-        }
-        let operation = admission?.unwrap_or(operation);
+        let operation = match entrance::admit(&ALL, &operation) {
+            Ok(replacement) => replacement.unwrap_or(operation),
+            Err(misfit) => return Box::pin(self.tolerate(operation, misfit, caller, metadata, client)).await,
+        };
         self.core.authorize_request(&mut caller, &operation)?;
-        let caller = &caller;
+        self.read_or_write(operation, &caller, metadata, client).await
+    }
+
+    /// Serves a request that doesn't fit AWS's model if a release did so, and leaves a finding.
+    async fn tolerate(
+        &self,
+        operation: Operation,
+        misfit: AwsError,
+        mut caller: Caller,
+        metadata: &MetadataMap,
+        client: Option<std::net::SocketAddr>,
+    ) -> Result<Answer, ApiError> {
+        let tolerated = entrance::admit_loosely(&ALL, &operation);
+        // A caller who lacks the permission is told so and audited, whatever else is wrong with the request.
+        self.core.authorize_request(&mut caller, tolerated.as_ref().unwrap_or(&operation))?;
+        let Some(operation) = tolerated else { return Err(misfit.into()) };
+        let (package, name) = operation.name();
+        let label = format!("{package}:{name}");
+        let records = {
+            let version = self.core.view.now();
+            let query = Query::at(&version.state, &caller.scope, self.core.clock.now_ms());
+            Vec::from_iter(OUTSIDE_MODEL.tolerate(&query, &label, &label, Err(misfit.clone()))?)
+        };
+        let is_write = operation.is_write();
+        let answer = match self.read_or_write(operation, &caller, metadata, client).await {
+            // The model's message names the member, which the operation's own refusal may not.
+            Err(ApiError::Aws(_) | ApiError::Relayed { code: Code::InvalidArgument | Code::NotFound, .. }) => {
+                return Err(misfit.into());
+            }
+            answer => answer?,
+        };
+        if is_write {
+            restrictions::record(self.core.host(), &caller.scope, records).await;
+        } else {
+            restrictions::record_in_background(self.core.host(), &caller.scope, records);
+        }
+        Ok(answer)
+    }
+
+    async fn read_or_write(
+        &self,
+        operation: Operation,
+        caller: &Caller,
+        metadata: &MetadataMap,
+        client: Option<std::net::SocketAddr>,
+    ) -> Result<Answer, ApiError> {
         if operation.is_write() {
             self.core.standstill.check_client(&self.core.clock, client)?;
             // The server drops the call of a client that has left.
