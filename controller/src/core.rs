@@ -21,7 +21,7 @@ use crate::control::edges::Edges;
 use crate::control::execs::Execs;
 use crate::control::findings::Checks;
 use crate::leader::Leader;
-use crate::limits::{LEADER_WAIT_MAX, READ_INDEX_WAIT_MAX};
+use crate::limits::{LEADER_WAIT_MAX, READ_INDEX_WAIT_MAX, STALL_MIN};
 use crate::membership::identity::Seeds;
 use crate::membership::leadership::Leaderships;
 use crate::membership::members::Directory;
@@ -37,6 +37,7 @@ use crate::replica::disk::Disk;
 use crate::replica::events::EventRing;
 use crate::replica::machine::DirtyFeed;
 use crate::replica::view::{Version, View};
+use crate::requests::caller::Caller;
 use crate::requests::errors::ApiError;
 use crate::requests::invocations::Invocations;
 use crate::requests::propose::Admission;
@@ -60,8 +61,8 @@ pub(crate) struct Core {
     pub(crate) shared_port: Option<crate::ports::aws::shared::SharedPort>,
     /// That port hands other services on to another cloud: then tasks are told where it is.
     pub(crate) hands_on: bool,
-    /// Somebody has asked it for what is new in this release, after all controllers had it.
-    pub(crate) finishes_upgrade: std::sync::atomic::AtomicBool,
+    /// Who has asked it for what is new in this release, after all controllers had it.
+    pub(crate) finishes_upgrade: Opaque<ArcSwapOption<Caller>>,
     /// Under which names its ports answer.
     pub(crate) public_names: Arc<PublicNames>,
     /// For a new cluster.
@@ -152,9 +153,18 @@ impl Core {
         if self.leaderships.find(self.me, LEADER_WAIT_MAX).await.is_none() {
             return Err(ApiError::Unavailable("no controller leads at present; retry".to_owned()));
         }
-        let (tell, told) = oneshot::channel();
+        let (tell, mut told) = oneshot::channel();
         self.handle.read_index(move |result| drop(tell.send(result)));
-        let index = told.await.unwrap_or(Err(ReadError::Stopped))?;
+        // Consensus has a timeout of its own, but its thread can't keep that while it hangs.
+        let index = loop {
+            match tokio::time::timeout(STALL_MIN.saturating_sub(self.handle.busy_for()), &mut told).await {
+                Ok(result) => break result.unwrap_or(Err(ReadError::Stopped))?,
+                Err(_) if self.handle.busy_for() < STALL_MIN => {}
+                Err(_) => {
+                    return Err(ApiError::Unavailable(format!("controller {} makes no progress; retry", self.name)));
+                }
+            }
+        };
         self.read_at_least(index, READ_INDEX_WAIT_MAX).await
     }
 

@@ -31,6 +31,9 @@ pub const ROOM_LOOK: Duration = Duration::from_secs(2);
 /// Bytes of its disk below which a controller says that it is full. The log has some files in reserve, so it goes on for a while.
 pub const ROOM_BYTES_MIN: u64 = 64 * 1_024 * 1_024;
 
+/// A controller whose log or disk has made no progress for this long is unhealthy.
+pub const STALL_MIN: Duration = Duration::from_secs(5);
+
 /// Times at which a controller looks whether it stood still.
 pub const STANDSTILL_LOOK: Duration = Duration::from_millis(500);
 
@@ -58,18 +61,16 @@ pub const PEER_REDIAL_MAX: Duration = Duration::from_millis(400);
 pub const PEER_REFUSED_WAIT: Duration = Duration::from_secs(2);
 /// Wait for a TCP connection to a peer; then it counts as lost.
 pub const PEER_CONNECT_MAX: Duration = Duration::from_millis(800);
-/// A ping goes out this often on a connection to a peer that has a call open. With [`PEER_KEEPALIVE_TIMEOUT`] less than an election timeout.
-pub const PEER_KEEPALIVE_INTERVAL: Duration = Duration::from_millis(200);
-/// The same on the connection for raft's messages, which is always open: quick pings would cost an idle controller much of its time. Raft
-/// notices a silent peer by itself; these only replace a connection that would be slow to wake when the peer is back.
-pub const PEER_STREAM_KEEPALIVE_INTERVAL: Duration = Duration::from_secs(1);
-/// A connection without an answer to a ping for this long is closed and dialled again.
-pub const PEER_KEEPALIVE_TIMEOUT: Duration = Duration::from_millis(250);
+/// A ping goes out this often on a connection to a peer that has a call open. Raft notices a silent peer by itself, so pings only replace
+/// a connection that would be slow to wake when the peer is back.
+pub const PEER_KEEPALIVE_INTERVAL: Duration = Duration::from_secs(1);
+/// A connection without an answer to a ping for this long is closed, which fails the writes that it carries. A ping waits behind large
+/// requests and for a busy processor, so this is much longer than an election.
+pub const PEER_KEEPALIVE_TIMEOUT: Duration = Duration::from_secs(4);
 /// The same two on connections that peers have dialled. They watch those themselves: these pings only clear away what a peer that is gone
 /// has left.
-pub const PEER_SERVED_KEEPALIVE: Duration = Duration::from_secs(2);
-/// Replaces [`PEER_STREAM_KEEPALIVE_INTERVAL`] and [`PEER_SERVED_KEEPALIVE`] between controllers on one machine, where the kernel closes
-/// the connections of a process that ends.
+pub const PEER_SERVED_KEEPALIVE: Duration = Duration::from_secs(10);
+/// Replaces all three between controllers on one machine, where the kernel closes the connections of a process that ends.
 pub const ONE_MACHINE_KEEPALIVE: Duration = Duration::from_secs(60);
 /// HTTP/2 flow-control window of a peer's stream and connection, in bytes.
 pub const PEER_WINDOW_BYTES: u32 = 4 * 1024 * 1024;

@@ -18,6 +18,8 @@ const LOOK_EVERY: Duration = Duration::from_secs(10);
 const ROOM_BYTES: usize = 4 * 1_024 * 1_024;
 /// So long after a container failed for want of room the next may be tried: images may lie on another disk than the data folder.
 const AGAIN_AFTER: Duration = Duration::from_secs(60);
+/// A disk that takes longer for the test counts as hung. Pulls of large images can delay a sync by many seconds.
+const HUNG_AFTER: Duration = Duration::from_secs(30);
 /// What it is called while it is tried.
 const TRIED: &str = "room.tried";
 
@@ -89,7 +91,16 @@ async fn look_after(folder: PathBuf, failed: Arc<Notify>, tell: watch::Sender<Op
     loop {
         let tried = folder.clone();
         // The disk may not answer at all; where the task panics this process ends.
-        let tried = tokio::task::spawn_blocking(move || has_room(&tried)).await.unwrap_or(Ok(()));
+        let mut trying = tokio::task::spawn_blocking(move || has_room(&tried));
+        let tried = match tokio::time::timeout(HUNG_AFTER, &mut trying).await {
+            Ok(tried) => tried,
+            Err(_) => {
+                tracing::error!(folder = %folder.display(), "the disk hangs: no new tasks come here until it responds");
+                tell.send_replace(Some(why(&ErrorKind::TimedOut.into())));
+                trying.await
+            }
+        };
+        let tried = tried.unwrap_or(Ok(()));
         let trouble = tried.err().map(|error| why(&error));
         let no_image = || until.is_some_and(|until| Instant::now() < until).then(|| DISK_FULL.to_owned());
         let trouble = trouble.or_else(no_image);
@@ -118,6 +129,8 @@ fn has_room(folder: &Path) -> io::Result<()> {
     let path = folder.join(TRIED);
     let write = || {
         let mut file = fs::File::create(&path)?;
+        // The journal needs syncs too. This one comes first, so that it has no data to write.
+        file.sync_data()?;
         let piece = [0x5A; 64 * 1_024];
         (0..ROOM_BYTES / piece.len()).try_for_each(|_| file.write_all(&piece))
     };

@@ -11,6 +11,7 @@ use drydock_proto::control::{BackupHeader, BackupRequest};
 use serde::Serialize;
 
 use super::Context;
+use super::backup_verifier::{Verdict, Verifier};
 use crate::client::{ControlApi, Kind, refused};
 use crate::failure::Failure;
 use crate::output::reminder::Reminder;
@@ -83,7 +84,7 @@ impl Drop for Sink {
     }
 }
 
-/// Writes a backup.
+/// Writes a backup, and verifies it.
 ///
 /// # Errors
 /// Refused, the connection breaks, or the file can't be written; or the file was written, and lacks blobs that were asked for.
@@ -92,6 +93,7 @@ pub async fn backup(context: &Context, path: &Path, include_blobs: bool) -> Resu
     let mut parts = context.client.open(Kind::Read, BackupRequest { include_blobs }, call).await?;
     let cut = |why: &str| Failure::Unavailable(format!("the backup was cut off, and isn't kept: {why}"));
     let mut sink = Sink::open(path)?;
+    let mut verifier = Verifier::start().map_err(Failure::system("can't verify the backup".to_owned()))?;
     let (mut header, mut bytes) = (None, 0);
     let reminder = Reminder::start("the backup");
     let missing = loop {
@@ -106,9 +108,18 @@ pub async fn backup(context: &Context, path: &Path, include_blobs: bool) -> Resu
         reminder.update(format!("the rest of the backup, after {} MiB", bytes >> 20));
         header = header.or_else(|| Backup::open(&part.data[..]).ok().map(|backup| backup.header));
         // The connection must be answered while a slow disk or pipe is waited for.
-        let put = tokio::task::spawn_blocking(move || sink.put(&part.data).map(|()| sink)).await;
-        sink = put.map_err(|error| Failure::Other(error.to_string()))??;
+        let put = tokio::task::spawn_blocking(move || {
+            verifier.feed(&part.data);
+            sink.put(&part.data).map(|()| (sink, verifier))
+        });
+        (sink, verifier) = put.await.map_err(|error| Failure::Other(error.to_string()))??;
     };
+    // An earlier backup of the same name is replaced only by one that can be restored.
+    if verifier.finish()? == Verdict::TooNew {
+        context
+            .screen
+            .note("warning: the backup wasn't verified, because the controller has a later release than this command.");
+    }
     sink.finish()?;
     let header = header.unwrap_or_default();
     let blobs = match header.blobs {
@@ -180,7 +191,9 @@ pub fn restore(context: &Context, arguments: &RestoreArguments) -> Result<(), Fa
         Box::new(BufReader::new(open))
     };
     let failed = |error: RecoveryError| match &error {
-        RecoveryError::Archive(_) | RecoveryError::Content(_) => Failure::Other(format!("{}: {error}", file.display())),
+        RecoveryError::Archive(_) | RecoveryError::Content(_) | RecoveryError::State(_) => {
+            Failure::Other(format!("{}: {error}", file.display()))
+        }
         _ => Failure::Other(error.to_string()),
     };
     let backup = Backup::open(input).map_err(failed)?;

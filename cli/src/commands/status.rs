@@ -8,7 +8,7 @@ use drydock_words::warnings;
 use serde::Serialize;
 
 use super::status_problems::{self, Problem};
-use super::{Context, container_instance, controller, pages, status_overview};
+use super::{Context, container_instance, controller, pages, status_overview, status_progress};
 use crate::client::{Client, Kind};
 use crate::failure::Failure;
 use crate::output::Format;
@@ -52,7 +52,7 @@ pub struct ClusterOverview {
 /// # Errors
 /// Those of the calls. The control plane's own part is printed even where the clusters can't be read.
 pub async fn run(context: &Context) -> Result<(), Failure> {
-    let mut control_plane = controller::status(context).await?;
+    let mut control_plane = status_progress::status(context).await?;
     let regions = regions(context, &control_plane);
     control_plane.other_regions.retain(|region| context.client.region() != Some(region));
     let well = match health(&control_plane) {
@@ -60,16 +60,16 @@ pub async fn run(context: &Context) -> Result<(), Failure> {
         unwell => unwell,
     };
     let service_problems = control_plane.service_problems.clone();
-    let has_leader = control_plane.leader_id != 0;
-    // Without a leader nobody can say what holds now; what a controller knew last is better than nothing.
-    let client = if has_leader { context.client.clone() } else { context.client.stale() };
+    let can_confirm = control_plane.leader_id != 0 && !control_plane.controllers.iter().any(|member| member.stalled);
+    // Without a leader, or through a stalled controller, nobody can say what holds now. What it knew last is better than nothing.
+    let client = if can_confirm { context.client.clone() } else { context.client.stale() };
     let context = &Context { client, ..context.clone() };
     let findings = status_problems::findings(context).await.unwrap_or_else(|failure| {
         context.screen.note(&format!("warning: the findings couldn't be read: {failure}"));
         None
     });
     let shown = show_all(context, &control_plane, &regions, findings.as_deref()).await;
-    if shown.is_ok() && has_leader && findings.is_none() {
+    if shown.is_ok() && can_confirm && findings.is_none() {
         super::database::warn(context).await;
     }
     let mut faults = Vec::new();
@@ -77,7 +77,7 @@ pub async fn run(context: &Context) -> Result<(), Failure> {
         // An error of the control plane takes the last line, so the faults are printed as warnings then.
         if problem.is_fault && well.is_ok() {
             faults.push(problem.message);
-        } else if findings.is_none() {
+        } else if findings.is_none() || problem.kind == "held" {
             context.screen.note(&format!("warning: {}", problem.message));
         }
     }

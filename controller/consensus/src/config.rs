@@ -111,10 +111,11 @@ impl Default for Config {
 
 impl Config {
     /// For replicas that share one machine. No network can fail between them, and a process that ends is noticed by its closed port. A
-    /// heartbeat every 400 ms and an election after 1.2 s of silence are then enough, and cost an idle machine less.
+    /// silent leader is therefore nearly always starved, as its successor would be, so an election waits for 4 s. A heartbeat every
+    /// 400 ms costs an idle machine less.
     #[must_use]
     pub fn on_one_machine() -> Self {
-        Self { election_ticks: 24, heartbeat_ticks: 8, ..Self::default() }
+        Self { election_ticks: 80, heartbeat_ticks: 8, ..Self::default() }
     }
 
     /// Checks that the bounds agree with each other. Called at start by the core.

@@ -9,10 +9,11 @@ use drydock_consensus::snapshot::archive::Unpacking;
 use drydock_proto::control::BackupBlobPart;
 use futures_util::stream::{self, BoxStream, StreamExt as _, TryStreamExt as _};
 use prost::Message as _;
+use sha2::{Digest as _, Sha256};
 use tokio::sync::OwnedRwLockReadGuard;
 
 use super::BlobError;
-use super::folder::{Folder, Incoming};
+use super::folder::{Folder, Incoming, digest_of};
 use crate::core::Core;
 use crate::membership::recovery::RecoveryError;
 
@@ -40,6 +41,20 @@ pub(crate) async fn pack(
     };
     let end = stream::iter([Ok(BackupBlobPart { data: Vec::new(), digest })]);
     Ok(Some(parts.chain(end).map_ok(|part| part.encode_to_vec()).boxed()))
+}
+
+/// Reads the blobs of a backup, and compares each with its digest.
+pub(crate) fn verify(archive: &mut Unpacking<impl Read>) -> Result<(), RecoveryError> {
+    let mut hash = Sha256::new();
+    while let Some(attachment) = archive.attachment()? {
+        let part =
+            BackupBlobPart::decode(&attachment[..]).map_err(|error| RecoveryError::Content(error.to_string()))?;
+        hash.update(&part.data);
+        if !part.digest.is_empty() && digest_of(std::mem::take(&mut hash)) != part.digest {
+            return Err(RecoveryError::Content(format!("the blob {} doesn't match its digest", part.digest)));
+        }
+    }
+    Ok(())
 }
 
 /// Writes the blobs of a backup into a data folder. Each blob must match its digest.

@@ -184,7 +184,7 @@ fn digests_in(folder: &Path) -> BTreeSet<String> {
     named.filter(|digest| digits(digest).is_some()).collect()
 }
 
-fn digest_of(hash: Sha256) -> String {
+pub(super) fn digest_of(hash: Sha256) -> String {
     format!("{ALGORITHM}{}", hex(&hash.finalize()))
 }
 

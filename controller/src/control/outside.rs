@@ -7,13 +7,11 @@ use drydock_access::outside::Policies;
 use drydock_check::network::outside::mentions;
 use drydock_check::{Account, Unreadable};
 use drydock_kit::Query;
-use drydock_lambda::proto::lambda::FunctionConfiguration;
 use drydock_proto::agent::observation::Fact;
 use drydock_proto::control::{
     DeleteLocalProjectRequest, DescribeOutsideRequest, DescribeOutsideResponse, OutsideMention, RegistryLogin,
 };
 use prost::Message as _;
-use serde_json::json;
 
 use super::findings::Examination;
 use crate::core::Core;
@@ -58,11 +56,7 @@ impl Core {
         let mut found = Vec::new();
         for scope in Examination::scopes(state, &self.scope) {
             let account = Account::new(Query::new(state, scope));
-            let mut functions: Vec<FunctionConfiguration> =
-                account.list("lambda:ListFunctions", json!({}), "Functions")?;
-            for function in &mut functions {
-                lambda::code::open_configuration(self, state, scope, function);
-            }
+            let functions = lambda::code::opened_functions(self, &account)?;
             found.extend(mentions(&account, &functions)?);
         }
         Ok(found)

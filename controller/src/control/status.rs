@@ -13,7 +13,7 @@ use crate::access::automation;
 use crate::access::key_watch::told_by;
 use crate::blobs;
 use crate::core::Core;
-use crate::limits::{PROBLEMS_MAX, STATUS_PEER_MAX};
+use crate::limits::{PROBLEMS_MAX, STALL_MIN, STATUS_PEER_MAX};
 use crate::membership::clock_watch;
 use crate::membership::members::MemberInfo;
 use crate::membership::peer_watch::PeerReport;
@@ -25,7 +25,14 @@ use crate::replica::disk;
 /// This build.
 pub(crate) const VERSION: &str = env!("CARGO_PKG_VERSION");
 
+const STALLED: &str = "makes no progress, because its disk hangs or its machine is overloaded";
+
 impl Core {
+    /// Whether this controller responds without working. What it knows of its role and of the leader is then out of date.
+    pub(crate) fn is_stalled(&self) -> bool {
+        self.handle.busy_for() >= STALL_MIN || self.disk.probe.waiting_for().is_some_and(|wait| wait >= STALL_MIN)
+    }
+
     /// What this controller tells of itself.
     pub(crate) fn identify(&self) -> IdentifyResponse {
         let status = self.handle.status();
@@ -51,6 +58,9 @@ impl Core {
             has_certificate: self.access.is_encrypted.load(std::sync::atomic::Ordering::Relaxed),
             incidents: self.metrics.incidents.problems(&self.view.now().state),
             disk_full: self.disk.is_full(),
+            stalled: self.is_stalled(),
+            checking_disk: self.disk.probe.waiting_for().is_some(),
+            disk_error: self.disk.probe.error().unwrap_or_default(),
             missing_blobs: Some(self.blobs.missing()),
             no_room_for_blobs: self.has_no_room_for_blobs(),
             connected_agents: leads.as_ref().map(|leader| u32::try_from(leader.sessions.count()).unwrap_or(u32::MAX)),
@@ -59,12 +69,24 @@ impl Core {
 
     /// The whole control plane: asks all members at once, each for at most [`STATUS_PEER_MAX`].
     pub(crate) async fn status(self: &Arc<Self>) -> StatusResponse {
+        self.status_with(IdentifyRequest::default()).await
+    }
+
+    /// Like [`Self::status`], with a test write to each member's disk.
+    pub(crate) async fn checked_status(self: &Arc<Self>) -> StatusResponse {
+        self.disk.probe.check().await;
+        self.status_with(IdentifyRequest { check_disk: true, ..IdentifyRequest::default() }).await
+    }
+
+    async fn status_with(self: &Arc<Self>, request: IdentifyRequest) -> StatusResponse {
         let members = self.directory.now();
         let others = members.by_id.keys().copied().filter(|id| *id != self.me);
-        let told = self.ask_all(others).await;
+        let told = self.ask_all_with(request, others).await;
         let wall = clock_watch::agreed_by(self, &told);
         let own = PeerReport { answer: self.identify(), clock_ms: Some(self.clock.wall_ms()) };
-        let (leader_id, term) = (own.answer.leader_id, own.answer.term);
+        let working = told.iter().map(|told| &told.answer).filter(|answer| !answer.stalled);
+        let better_informed = working.max_by_key(|answer| answer.term).filter(|_| own.answer.stalled);
+        let &IdentifyResponse { leader_id, term, .. } = better_informed.unwrap_or(&own.answer);
         let known: BTreeMap<RaftId, PeerReport> =
             told.into_iter().chain([own]).map(|told| (told.answer.id, told)).collect();
         let mut keys = Keys::default();
@@ -75,13 +97,17 @@ impl Core {
             let key = keys.trouble(member.id, members.voters());
             let clock_ahead_ms = told.and_then(|told| Some(apart(told.clock_ms?, wall?)));
             let clock = clock_ahead_ms.and_then(clock_watch::trouble);
-            let disk = told.filter(|told| told.answer.disk_full).map(|_| disk::FULL);
+            let disk = told.and_then(|told| disk_trouble(&told.answer));
             let blobs = told.into_iter().flat_map(|PeerReport { answer, .. }| {
                 blobs::troubles(answer.missing_blobs(), answer.no_room_for_blobs && !answer.disk_full)
             });
             let trouble: Vec<String> =
-                key.into_iter().chain(disk).map(str::to_owned).chain(clock).chain(blobs).collect();
-            let shown = controller(member, told.map(|told| &told.answer));
+                key.into_iter().map(str::to_owned).chain(disk).chain(clock).chain(blobs).collect();
+            let mut shown = controller(member, told.map(|told| &told.answer));
+            // A leader that hangs doesn't learn that it was replaced.
+            if shown.role() == ControllerRole::Leader && shown.term < term {
+                shown.set_role(ControllerRole::Follower);
+            }
             Controller { trouble: trouble.join(", and "), clock_ahead_ms, ..shown }
         });
         StatusResponse {
@@ -99,6 +125,7 @@ impl Core {
             exposed: self.access.is_reachable && !self.is_closed(),
             service_problems: self
                 .service_problems(known.values().flat_map(|told| told.answer.incidents.clone()).collect()),
+            log_schema: self.next_schema(),
             can_go_back: self.can_go_back(),
             time_ahead_ms: self.clock.off().1,
             recorded_resources: u32::try_from(table::count(&self.view.now().state)).unwrap_or(u32::MAX),
@@ -121,7 +148,9 @@ impl Core {
     pub(crate) fn service_problems(&self, mut problems: Vec<ServiceProblem>) -> Vec<ServiceProblem> {
         let state = &self.view.now().state;
         problems.extend(state.service_problems(self.clock.now_ms()));
+        problems.extend(crate::services::holds::problems(self));
         problems.extend(automation::problems(state, &self.scope, self.clock.now_ms()));
+        drydock_check::dismissal::accept_losses(&mut problems, &drydock_access::dismissals::list(state));
         problems.sort_by(|one, other| (!one.is_fault, &one.message).cmp(&(!other.is_fault, &other.message)));
         // Every replica meets the panic of a write.
         problems.dedup();
@@ -134,10 +163,19 @@ impl Core {
         id == self.me || self.ask(id).await.is_some()
     }
 
+    /// Whether a controller answers now, and isn't stalled.
+    pub(crate) async fn works(&self, id: RaftId) -> bool {
+        if id == self.me { !self.is_stalled() } else { self.ask(id).await.is_some_and(|answer| !answer.stalled) }
+    }
+
     pub(crate) async fn ask(&self, peer: RaftId) -> Option<IdentifyResponse> {
+        self.ask_with(IdentifyRequest::default(), peer).await
+    }
+
+    pub(crate) async fn ask_with(&self, request: IdentifyRequest, peer: RaftId) -> Option<IdentifyResponse> {
         let channel = self.links.channel(peer)?;
         let mut client = client(channel);
-        let asked = tokio::time::timeout(STATUS_PEER_MAX, client.identify(IdentifyRequest::default()));
+        let asked = tokio::time::timeout(STATUS_PEER_MAX, client.identify(request));
         let response = asked.await.ok()?.map(tonic::Response::into_inner);
         // A controller that was absent while the cluster was closed by force never gets those entries.
         let reveals_authority = match &response {
@@ -148,6 +186,16 @@ impl Core {
             self.note_authority();
         }
         response.ok()
+    }
+}
+
+fn disk_trouble(answer: &IdentifyResponse) -> Option<String> {
+    if answer.stalled {
+        Some(STALLED.to_owned())
+    } else if answer.disk_full {
+        Some(disk::FULL.to_owned())
+    } else {
+        (!answer.disk_error.is_empty()).then(|| format!("can't write to its disk: {}", answer.disk_error))
     }
 }
 
@@ -171,6 +219,8 @@ fn controller(member: &MemberInfo, told: Option<&IdentifyResponse>) -> Controlle
         version: told_or.version.clone(),
         trouble: String::new(),
         votes: member.votes,
+        stalled: told_or.stalled,
+        checking_disk: told_or.checking_disk,
         clock_ahead_ms: None,
         missing_blobs: told_or.missing_blobs,
         secrets_keys: told_or.secrets_keys.iter().flat_map(|keys| keys.ids.clone()).collect(),

@@ -17,7 +17,9 @@ use super::{Leader, functions};
 use crate::core::Core;
 use crate::limits::ONE_MACHINE_LIVENESS_MS;
 use crate::membership::clock_watch;
+use crate::membership::upgrade::Cause;
 use crate::replica::machine::Dirty;
+use crate::requests::caller::Caller;
 
 /// A part with all that it needs of the shell.
 pub(super) trait Part {
@@ -151,10 +153,11 @@ impl PartContext<Reconciling> {
     /// What the state's time must be set to.
     fn to_set(&self) -> Option<Millis> {
         if self.core.next_schema() >= SCHEMA_ACCOUNTS {
-            return self.core.clock.to_set();
+            return self.core.clock.to_set().filter(|to| super::downtime::prepare(&self.core, *to));
         }
         if self.core.clock.must_be_set() && self.core.can_finish_upgrade() {
-            self.core.begin_what_is_new("the state's time");
+            let caller = Caller::named(self.core.scope.clone(), "controller".to_owned());
+            self.core.begin_what_is_new(Cause::Write(&caller, "SetClock"));
         } else {
             self.core.clock.follow();
         }

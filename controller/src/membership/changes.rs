@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use drydock_access::dismissals::{DISMISS, RESTORE};
-use drydock_access::local_projects;
+use drydock_access::{local_projects, outside};
 use drydock_consensus::membership::MemberChange;
 use drydock_consensus::{ConfError, RaftId, TransferError};
 use drydock_proto::agent::UsagesWanted;
@@ -101,7 +101,9 @@ impl Core {
                 Ok(RemoveControllerResponse { controllers: self.controllers() }.encode_to_vec())
             }
             "ChangeAccess" => Ok(self.change_access_here(caller, Message::decode(body)?).await?.encode_to_vec()),
-            DISMISS | RESTORE | local_projects::PUT | local_projects::DELETE => {
+            local_projects::DELETE => Ok(self.delete_project_here(caller, body).boxed().await?.encode_to_vec()),
+            "DescribeOutside" => Ok(self.describe_outside_here(Message::decode(body)?).boxed().await?.encode_to_vec()),
+            DISMISS | RESTORE | local_projects::PUT | outside::PUT => {
                 Ok(self.write_document_here(caller, method, body).await?.encode_to_vec())
             }
             "InterruptTask" => {
@@ -124,7 +126,7 @@ impl Core {
                 self.leading()?.note_edge_observations(Message::decode(body)?);
                 Ok(Vec::new())
             }
-            "FinishUpgrade" => Ok(self.finish_upgrade_here("finish-upgrade, or a read of EC2").await?.encode_to_vec()),
+            "FinishUpgrade" => Ok(self.finish_upgrade_here(super::upgrade::Cause::Command).await?.encode_to_vec()),
             "Reset" => {
                 self.reset_here().await?;
                 self.services
@@ -220,7 +222,7 @@ impl Core {
     /// within an election timeout: one that has just stopped still counts there.
     async fn others_can_do_without(&self, members: &Members, leaving: &MemberInfo) -> Result<(), ApiError> {
         let left: Vec<&MemberInfo> = members.by_id.values().filter(|m| m.votes && m.id != leaving.id).collect();
-        let answers = join_all(left.iter().map(|member| self.answers(member.id))).await;
+        let answers = join_all(left.iter().map(|member| self.works(member.id))).await;
         let silent: Vec<&str> = left
             .iter()
             .zip(&answers)

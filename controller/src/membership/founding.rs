@@ -5,6 +5,7 @@ use std::convert::Infallible;
 
 use drydock_consensus::RaftId;
 use drydock_proto::raft::IdentifyRequest;
+use drydock_state::command::SCHEMA;
 use futures_util::future::join_all;
 use tokio::time::{Instant, timeout};
 
@@ -12,6 +13,27 @@ use crate::config::Config;
 use crate::core::Core;
 use crate::limits::{FOREIGN_ASK_MAX, FOUNDING_ASK_EVERY, FOUNDING_ASK_MAX, FOUNDING_TOLD_MIN};
 use crate::membership::peers::{Dismissed, hex, link};
+use crate::requests::errors::ApiError;
+
+impl Core {
+    /// A new cluster gets the schema of its first leader, which a founder of an earlier release couldn't read.
+    ///
+    /// # Errors
+    /// [`ApiError::Unavailable`] while leadership is handed to such a founder.
+    pub(crate) fn leave_founding_to_oldest(&self) -> Result<(), ApiError> {
+        let state = &self.view.now().state;
+        if state.epoch() == 0
+            && state.schema() < SCHEMA
+            && let Some(oldest) = self.links.oldest_peer()
+        {
+            self.handle.transfer(Some(oldest), drop);
+            return Err(ApiError::Unavailable(
+                "a controller of an earlier release founds the cluster; retry".to_owned(),
+            ));
+        }
+        Ok(())
+    }
+}
 
 /// Lets this controller take part once the others have answered or aren't there, or has it dismissed; never ends.
 pub(crate) async fn begin(core: &Core, config: &Config) -> Infallible {
@@ -32,7 +54,9 @@ async fn runs_without(core: &Core, address: &str) -> Option<RaftId> {
     let mut is_told = false;
     while begun.elapsed() < FOUNDING_ASK_MAX {
         let mut peer = link::client(channel.clone());
-        if let Ok(Ok(told)) = timeout(FOREIGN_ASK_MAX, peer.identify(IdentifyRequest { id: core.me })).await {
+        if let Ok(Ok(told)) =
+            timeout(FOREIGN_ASK_MAX, peer.identify(IdentifyRequest { id: core.me, check_disk: false })).await
+        {
             let told = told.into_inner();
             return (told.removed && told.fingerprint == hex(core.fingerprint)).then_some(told.id);
         }

@@ -4,7 +4,7 @@ use std::convert::Infallible;
 
 use drydock_consensus::Role;
 use drydock_leader::keys::Keys;
-use drydock_proto::raft::IdentifyResponse;
+use drydock_proto::raft::{IdentifyRequest, IdentifyResponse};
 use drydock_state::Millis;
 use futures_util::future::join_all;
 
@@ -52,6 +52,7 @@ fn hand_over_if_full(core: &Core, reports: &[PeerReport], keys: &Keys) {
     let is_healthy = |report: &&PeerReport| {
         let offset = report.clock_ms.zip(agreed_time).map(|(clock, agreed)| apart(clock, agreed));
         !report.answer.disk_full
+            && !report.answer.stalled
             && keys.trouble(report.answer.id, voters).is_none()
             && offset.and_then(clock_watch::trouble).is_none()
     };
@@ -84,9 +85,18 @@ impl Core {
 
     /// What those controllers tell of themselves that answer now.
     pub(crate) async fn ask_all(&self, ids: impl Iterator<Item = u64>) -> Vec<PeerReport> {
+        self.ask_all_with(IdentifyRequest::default(), ids).await
+    }
+
+    /// Like [`Self::ask_all`], with a particular request.
+    pub(crate) async fn ask_all_with(
+        &self,
+        request: IdentifyRequest,
+        ids: impl Iterator<Item = u64>,
+    ) -> Vec<PeerReport> {
         let asked = join_all(ids.map(async |id| {
             let sent = self.clock.wall_ms();
-            let answer = self.ask(id).await?;
+            let answer = self.ask_with(request, id).await?;
             // It looked at its clock in the middle, as far as one can know.
             let ours = sent + self.clock.wall_ms().saturating_sub(sent) / 2;
             let ahead = answer.clock_ms.map(|clock| apart(clock, ours));

@@ -17,7 +17,7 @@ use drydock_consensus::{
     EntryRef, Fatal, Halt, Identity, Membership, RaftId, Role, SnapshotError, SnapshotSource, StateMachine, StoreError,
 };
 use drydock_proto::control::BackupHeader;
-use drydock_state::{Millis, ScopeId, State};
+use drydock_state::{ImportError, Millis, ScopeId, State};
 use drydock_tls::{CREDENTIALS_FILE, Credentials};
 use prost::Message as _;
 
@@ -28,6 +28,7 @@ use crate::config::LogStoreKind;
 use crate::membership::identity::{self, NoRandomness};
 use crate::membership::members::{encode_context, member_name};
 use crate::membership::peers::from_hex;
+use crate::replica::clock::{Clock, Clocks};
 use crate::replica::machine::{empty_state, import};
 use crate::run::store_of;
 
@@ -58,9 +59,12 @@ pub enum RecoveryError {
     /// The file is no backup, or isn't whole.
     #[error("this is no backup that can be restored: {0}")]
     Archive(#[from] ArchiveError),
-    /// The file is whole, and yet can't be used: a newer version made it, say.
+    /// The file is whole, and yet can't be used.
     #[error("this backup can't be restored: {0}")]
     Content(String),
+    /// The file is whole, but its state can't be read: a newer version made it, say.
+    #[error("this backup can't be restored: {0}")]
+    State(#[from] ImportError),
     /// The blobs don't fit on the disk, or the disk failed.
     #[error("the backup's objects and image layers can't be written: {0}")]
     Blobs(String),
@@ -127,9 +131,10 @@ impl Remains {
     /// # Errors
     /// The disk's error.
     pub fn recover(self) -> Result<PathBuf, RecoveryError> {
-        let Self(remains, folder) = self;
+        let Self(mut remains, folder) = self;
+        let index = skip_lost_numbers(&mut remains.state_machine.0, remains.index)?;
         let gone = everybody(&remains.membership, remains.identity.raft_id);
-        let founder = founder(remains.identity.fingerprint, (remains.index, remains.term), gone)?;
+        let founder = founder(remains.identity.fingerprint, (index, remains.term), gone)?;
         reset_credentials(&remains.state_machine.0, &folder).map_err(RecoveryError::Credentials)?;
         Ok(remains.recover(&founder)?)
     }
@@ -175,20 +180,34 @@ impl<R: Read> Backup<R> {
         restored
     }
 
-    fn unpack(mut self, folder: &Path, log_store: LogStoreKind) -> Result<usize, RecoveryError> {
+    /// Reads the backup to its end as [`Self::restore`] would, but writes nothing.
+    ///
+    /// # Errors
+    /// It can't be restored, or at least not by this release.
+    pub fn verify(mut self) -> Result<(), RecoveryError> {
+        self.state()?;
+        blobs::backup::verify(&mut self.chunks)
+    }
+
+    fn state(&mut self) -> Result<State, RecoveryError> {
         let mut broken = None;
         let whole = self.chunks.by_ref().map_while(|chunk| chunk.map_err(|error| broken = Some(error)).ok());
         let imported = State::import(whole).map(|state| state.with_services(&drydock_services::ALL));
         if let Some(error) = broken {
             return Err(error.into());
         }
-        let state = imported.map_err(|error| RecoveryError::Content(error.to_string()))?;
+        Ok(imported?)
+    }
+
+    fn unpack(mut self, folder: &Path, log_store: LogStoreKind) -> Result<usize, RecoveryError> {
+        let mut state = self.state()?;
+        let index = skip_lost_numbers(&mut state, self.header.index)?;
         let fingerprint = from_hex(&self.header.fingerprint);
         let fingerprint = fingerprint.ok_or_else(|| RecoveryError::Content("it names no cluster".to_owned()))?;
         // The log is written last: until then, no controller takes the folder for that of a cluster.
         blobs::backup::unpack(&mut self.chunks, folder)?;
         let missing = missing_blobs(&state, folder);
-        let founder = founder(fingerprint, (self.header.index, self.header.term), self.header.controllers)?;
+        let founder = founder(fingerprint, (index, self.header.term), self.header.controllers)?;
         reset_credentials(&state, folder).map_err(RecoveryError::Credentials)?;
         let made = offline::found(folder, store_of(log_store), &founder, Replay(state).snapshot().as_mut());
         made.map(|()| missing).map_err(|error| in_use(folder, error))
@@ -235,6 +254,13 @@ fn reset_credentials(state: &State, folder: &Path) -> std::io::Result<()> {
     let credentials = Credentials::default();
     credentials.open(folder)?;
     credentials.require()
+}
+
+/// Returns the index at which the new cluster's log begins. `last_index` can be ahead of the state's, by entries of raft's own.
+fn skip_lost_numbers(state: &mut State, last_index: u64) -> Result<u64, RecoveryError> {
+    let now = Clock::new(Clocks::default()).wall_ms();
+    state.skip_lost_numbers(now).map_err(|halt| RecoveryError::Content(halt.to_string()))?;
+    Ok(state.applied_index().max(last_index))
 }
 
 fn missing_blobs(state: &State, folder: &Path) -> usize {

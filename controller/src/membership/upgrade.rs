@@ -1,17 +1,18 @@
 //! The end of an upgrade. The log stays in the schema of the release before, so that each controller can return to it, until all have
-//! this release and somebody uses what is new in it, or says so.
+//! this release and somebody stores what is new in it, or says so. Neither a read nor a refused write ends an upgrade.
 
-use std::sync::atomic::Ordering;
+use std::sync::Arc;
 
 use drydock_model::error::AwsError;
-use drydock_proto::control::FinishUpgradeResponse;
+use drydock_proto::control::{FinishUpgradeResponse, Origin};
 use drydock_state::command::SCHEMA;
-use drydock_state::{Command, Envelope, Outcome};
+use drydock_state::{Command, Envelope, Outcome, State};
 use futures_util::future::join_all;
 use tonic::Code;
 
 use crate::core::Core;
 use crate::limits::MEMBERSHIP_MAX;
+use crate::opaque::Opaque;
 use crate::replica::view::Version;
 use crate::requests::caller::Caller;
 use crate::requests::errors::ApiError;
@@ -19,6 +20,15 @@ use crate::requests::propose::Stamp;
 
 /// Why something waits for an upgrade to be over.
 pub(crate) const UPGRADE_FIRST: &str = "this can be done once all controllers have this release: upgrade the others";
+
+/// What ends an upgrade.
+#[derive(Clone, Copy)]
+pub(crate) enum Cause<'a> {
+    /// `drydock controller finish-upgrade`.
+    Command,
+    /// A change that the release before can't store, with the name of its operation.
+    Write(&'a Caller, &'a str),
+}
 
 impl Core {
     /// The schema of the entries that this controller would write now: all others can read it.
@@ -28,7 +38,7 @@ impl Core {
 
     /// The same of a [`Command::NewEpoch`], the one entry that raises it.
     pub(crate) fn wanted_schema(&self) -> u32 {
-        let known = if self.finishes_upgrade.load(Ordering::Acquire) { self.links.schema_of_all(self.me) } else { 0 };
+        let known = if self.finishes_upgrade.load().is_some() { self.links.schema_of_all(self.me) } else { 0 };
         self.view.now().state.next_schema(known)
     }
 
@@ -43,15 +53,32 @@ impl Core {
     }
 
     /// Lets the reconciler raise the schema at its next turn.
-    pub(crate) fn begin_what_is_new(&self, by: &str) {
-        if self.can_finish_upgrade() && !self.finishes_upgrade.swap(true, Ordering::AcqRel) {
-            tracing::warn!(by, "the upgrade ends: the release before can't read the log any more");
+    pub(crate) fn begin_what_is_new(&self, cause: Cause<'_>) {
+        if !self.can_finish_upgrade() || self.finishes_upgrade.load().is_some() {
+            return;
         }
+        let mut author = Caller::named(self.scope.clone(), "controller".to_owned());
+        let by = match cause {
+            // The port that has taken the command adds it to the audit trail.
+            Cause::Command => "finish-upgrade",
+            Cause::Write(caller, operation) => {
+                let action = if caller.origin.action.is_empty() { operation } else { &caller.origin.action };
+                author.principal.clone_from(&caller.principal);
+                author.origin = Origin {
+                    action: "drydock:FinishUpgrade".to_owned(),
+                    resource: action.to_owned(),
+                    ..caller.origin.clone()
+                };
+                action
+            }
+        };
+        self.finishes_upgrade.store(Some(Arc::new(author)));
+        tracing::warn!(by, "the upgrade ends: the release before can't read the log any more");
     }
 
     /// Whoever asked for it was told that it hasn't happened.
     pub(crate) fn forget_what_is_new(&self) {
-        self.finishes_upgrade.store(false, Ordering::Release);
+        self.finishes_upgrade.store(None);
     }
 
     /// Ends the upgrade, whichever controller leads. Afterwards this replica has what is new.
@@ -66,16 +93,16 @@ impl Core {
     }
 
     /// Ends it as the leader. The reconciler writes the entry, between two plans.
-    pub(crate) async fn finish_upgrade_here(&self, by: &str) -> Result<FinishUpgradeResponse, ApiError> {
+    pub(crate) async fn finish_upgrade_here(&self, cause: Cause<'_>) -> Result<FinishUpgradeResponse, ApiError> {
         if self.can_go_back() {
             // One that doesn't answer may be on its way back.
             let members = self.directory.now();
-            let silent = join_all(members.by_id.values().map(|member| self.answers(member.id))).await.contains(&false);
+            let silent = join_all(members.by_id.values().map(|member| self.works(member.id))).await.contains(&false);
             if silent || !self.can_finish_upgrade() {
                 return Err(too_early());
             }
         }
-        self.begin_what_is_new(by);
+        self.begin_what_is_new(cause);
         let mut applied = self.view.subscribe();
         self.dirty.add(Default::default());
         let begun = applied.wait_for(|_| !self.can_go_back());
@@ -88,6 +115,35 @@ impl Core {
         }
     }
 
+    /// A copy of a state as the end of the upgrade would leave it.
+    pub(crate) fn preview_upgrade(&self, state: &State) -> State {
+        let epoch = state.epoch();
+        let envelope = Envelope {
+            epoch,
+            now_ms: state.now(),
+            seed: self.upgrade_seed(),
+            schema: SCHEMA,
+            scope: self.scope.clone(),
+            caller: String::new(),
+            command: Command::NewEpoch,
+        };
+        let mut preview = state.clone();
+        // This command is never refused, and the index follows the state's own.
+        drop(preview.apply(state.applied_index() + 1, epoch, &envelope));
+        preview
+    }
+
+    /// The seed of the entry that ends an upgrade. All controllers know it beforehand, so that the ids in a preview come true.
+    pub(crate) const fn upgrade_seed(&self) -> u128 {
+        self.fingerprint
+    }
+
+    /// Why a command would be refused even if the upgrade were finished.
+    pub(crate) fn refusal_after_upgrade(&self, stamp: &Stamp, caller: &Caller, command: &Command) -> Option<AwsError> {
+        let state = self.preview_upgrade(&self.view.now().state);
+        refusal(&Version { index: state.applied_index(), state: Opaque::new(state) }, stamp, caller, command, SCHEMA)
+    }
+
     /// Whether this release carries a command out that the one before refuses.
     ///
     /// # Errors
@@ -98,9 +154,8 @@ impl Core {
             return Ok(false);
         }
         let version = self.view.now();
-        let refusal = |schema| refusal(&version, stamp, caller, command, schema);
-        let Some(before) = refusal(version.state.schema()) else { return Ok(false) };
-        match refusal(SCHEMA) {
+        let Some(before) = refusal(&version, stamp, caller, command, version.state.schema()) else { return Ok(false) };
+        match self.refusal_after_upgrade(stamp, caller, command) {
             Some(now) if now != before => Err(now.into()),
             now => Ok(now.is_none()),
         }

@@ -185,7 +185,7 @@ pub(crate) async fn serve_peers(
         connection_window_bytes: PEER_WINDOW_BYTES,
         streams_max: PEER_CONCURRENT_STREAMS_MAX,
         keepalive_interval: if core.one_machine { ONE_MACHINE_KEEPALIVE } else { PEER_SERVED_KEEPALIVE },
-        keepalive_timeout: PEER_SERVED_KEEPALIVE,
+        keepalive_timeout: if core.one_machine { ONE_MACHINE_KEEPALIVE } else { PEER_SERVED_KEEPALIVE },
         // A forwarded write may be that of any service.
         is_brief: |_| false,
     };

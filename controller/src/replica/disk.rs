@@ -4,6 +4,7 @@ use std::convert::Infallible;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use super::disk_probe::DiskProbe;
 use crate::limits::{ROOM_BYTES_MIN, ROOM_LOOK};
 
 /// What is wrong with a controller whose disk is full, in words.
@@ -14,11 +15,12 @@ pub(crate) const FULL: &str = "has a full disk, and ends when nothing is left";
 pub(crate) struct Disk {
     folder: PathBuf,
     free_bytes: AtomicU64,
+    pub(crate) probe: DiskProbe,
 }
 
 impl Disk {
     pub(crate) fn of(folder: &Path) -> Self {
-        Self { folder: folder.to_owned(), free_bytes: AtomicU64::new(u64::MAX) }
+        Self { folder: folder.to_owned(), free_bytes: AtomicU64::new(u64::MAX), probe: DiskProbe::within(folder) }
     }
 
     /// The free space at the last look.

@@ -2,6 +2,7 @@
 
 pub(crate) mod clock;
 pub(crate) mod disk;
+mod disk_probe;
 pub(crate) mod events;
 pub(crate) mod machine;
 pub(crate) mod rounds;

@@ -124,11 +124,8 @@ impl Host for Core {
         self.send_to_leader(caller, method, body).await
     }
 
-    async fn try_to_finish_upgrade(&self) -> Result<(), ApiError> {
-        if self.can_finish_upgrade() {
-            self.finish_upgrade().await?;
-        }
-        Ok(())
+    fn preview_upgrade(&self, state: &drydock_state::State) -> Option<drydock_state::State> {
+        self.can_finish_upgrade().then(|| Self::preview_upgrade(self, state))
     }
 
     async fn store_blob(&self, bytes: Bytes) -> Result<Kept, BlobError> {

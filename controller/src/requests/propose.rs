@@ -14,7 +14,7 @@ use tokio::sync::oneshot;
 
 use crate::core::Core;
 use crate::limits::{REQUEST_BYTES_IN_FLIGHT_MAX, REQUESTS_IN_FLIGHT_MAX};
-use crate::membership::upgrade::UPGRADE_FIRST;
+use crate::membership::upgrade::{Cause, UPGRADE_FIRST};
 use crate::replica::view::Version;
 use crate::requests::caller::Caller;
 use crate::requests::errors::ApiError;
@@ -136,14 +136,19 @@ impl Core {
     /// As [`Core::propose_for`], with the state that the command produced, before the reconcilers have acted on it.
     pub(crate) async fn propose_with_state(
         &self,
-        stamp: Stamp,
-        caller: Caller,
+        mut stamp: Stamp,
+        mut caller: Caller,
         command: Command,
     ) -> Result<(Proposed, Arc<Version>), ApiError> {
+        self.leave_founding_to_oldest()?;
         let since = command.since(&self.view.now().state);
         if self.next_schema() < since && self.can_finish_upgrade() {
+            if let Some(error) = self.refusal_after_upgrade(&stamp, &caller, &command) {
+                let version = self.view.now();
+                return Ok((Proposed { index: version.index, outcome: Outcome::Refused(error) }, version));
+            }
             let by = if let Command::Call(call) = &command { &*call.operation } else { command.name() };
-            Box::pin(self.finish_upgrade_here(by)).await?;
+            Box::pin(self.finish_upgrade_here(Cause::Write(&caller, by))).await?;
         }
         let (tell, told) = oneshot::channel();
         {
@@ -151,6 +156,14 @@ impl Core {
             let schema = if matches!(command, Command::NewEpoch) { self.wanted_schema() } else { self.next_schema() };
             if schema < since {
                 return Err(ApiError::Unavailable(UPGRADE_FIRST.to_owned()));
+            }
+            if matches!(command, Command::NewEpoch)
+                && schema > self.next_schema()
+                && let Some(author) = self.finishes_upgrade.load_full()
+            {
+                // Every controller's audit trail then says who has ended the upgrade.
+                caller = Caller::clone(&author);
+                stamp.seed = self.upgrade_seed();
             }
             let envelope = Envelope {
                 epoch: stamp.term,

@@ -62,10 +62,33 @@ impl Core {
 
     /// Lets a follower apply the writes that other controllers have acknowledged. AWS's clients can't ask for a strong read, and may
     /// reach another controller with each request. Without a leader, the follower keeps answering from the state that it has.
-    pub(crate) async fn catch_up(&self) {
-        if self.leaderships.now().leader.is_some_and(|leader| leader != self.me) {
-            drop(tokio::time::timeout(CATCH_UP_WAIT_MAX, self.read_strong()).await);
+    ///
+    /// Returns whether this controller leads or has caught up.
+    pub(crate) async fn catch_up(&self) -> bool {
+        match self.leaderships.now().leader {
+            None => false,
+            Some(leader) if leader == self.me => true,
+            Some(_) => matches!(tokio::time::timeout(CATCH_UP_WAIT_MAX, self.read_strong()).await, Ok(Ok(_))),
         }
+    }
+
+    /// Answers the read of an AWS client. A controller that is cut off serves what it has, but refuses nothing: SDKs don't retry after
+    /// "not found", and Terraform would even forget the resource.
+    ///
+    /// # Errors
+    /// See [`Self::read`].
+    pub(crate) async fn read_for_aws(&self, request: Request, caller: &Caller) -> Result<Answer, ApiError> {
+        let repetition = (!self.catch_up().await).then(|| request.clone());
+        let answer = self.read(request, caller, Freshness::default()).await;
+        // A leader that is cut off steps down while it looks for what is missing.
+        if matches!(answer, Err(ApiError::Aws(_))) && (repetition.is_some() || self.leaderships.now().leader.is_none())
+        {
+            self.read_strong().await?;
+            if let Some(request) = repetition {
+                return Box::pin(self.read(request, caller, Freshness::default())).await;
+            }
+        }
+        answer
     }
 
     fn read_in(&self, version: &Version, request: &Request, caller: &Caller) -> Result<Answer, ApiError> {

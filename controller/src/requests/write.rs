@@ -19,7 +19,7 @@ use tonic::Code;
 use crate::core::Core;
 use crate::limits::{LEADER_RETRY, LEADER_WAIT_MAX, OWN_WRITE_WAIT_MAX, REBIND_MAX};
 use crate::membership::leadership::Where;
-use crate::membership::upgrade::UPGRADE_FIRST;
+use crate::membership::upgrade::{Cause, UPGRADE_FIRST};
 use crate::requests::caller::Caller;
 use crate::requests::errors::ApiError;
 use crate::requests::invocations::Invocation;
@@ -121,7 +121,7 @@ impl Core {
             let stamp = self.stamp(term);
             let command = self.decide(request, caller, stamp.seed).await?;
             if self.can_finish_upgrade() && self.is_new(&stamp, caller, &command)? {
-                Box::pin(self.finish_upgrade_here(request.operation())).await?;
+                Box::pin(self.finish_upgrade_here(Cause::Write(caller, request.operation()))).await?;
                 continue;
             }
             let (proposed, version) = self.propose_with_state(stamp, caller.clone(), command).await?;

@@ -415,7 +415,7 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
         me: credentials.id,
         one_machine: config.one_machine,
         name: config.name.clone(),
-        finishes_upgrade: false.into(),
+        finishes_upgrade: Opaque::new(Default::default()),
         fingerprint: credentials.fingerprint,
         scope: Scope { region: config.region.clone(), account: config.account_id.clone() },
         aws_url: addresses.aws,

@@ -66,8 +66,8 @@ pub(crate) trait Host: Send + Sync {
     fn earlier_outcome(&self, caller: &Caller) -> Option<Outcome>;
     /// Has the leader run [`super::Hooks::control`].
     async fn tell_leader(&self, caller: &Caller, method: &'static str, body: Vec<u8>) -> Result<(), ApiError>;
-    /// Ends an upgrade if all controllers have this release.
-    async fn try_to_finish_upgrade(&self) -> Result<(), ApiError>;
+    /// A copy of a state as the end of the upgrade would leave it. `None` unless all controllers have this release and the upgrade is open.
+    fn preview_upgrade(&self, state: &State) -> Option<State>;
     /// Stores bytes on a majority. The write that refers to them must be followed by [`Self::confirm_blob`].
     async fn store_blob(&self, bytes: Bytes) -> Result<Kept, BlobError>;
     async fn confirm_blob(&self, kept: Kept) -> Result<(), BlobError>;

@@ -28,25 +28,6 @@ const WRITES_COMPARED: usize = 1_100;
 const WRITES_MAX: Duration = Duration::from_secs(300);
 /// Clients that write meanwhile.
 const WRITERS: usize = 8;
-/// Wrong answers of releases that have been corrected: the read, and the end of the line that the check prints about it.
-const CORRECTED: &[(&str, &str)] = &[
-    // ECS has another default for log drivers.
-    (".settings[3]", r#".value: "blocking" became "non-blocking""#),
-    // AWS omits these collections when they are empty.
-    (".secrets[", ".ExternalSecretRotationMetadata is gone (was [])"),
-    (".secrets[", ".ReplicationStatus is gone (was [])"),
-    (".apigateway get_", ".tags is gone (was {})"),
-    // Only the reads of a single function have its state.
-    (".lambda list_versions", r#".State is gone (was "Active")"#),
-    (".lambda list_versions", r#".LastUpdateStatus is gone (was "Successful")"#),
-    // This is the default in recordings of AWS.
-    (".route53 list_resource_record_sets", r#".MaxItems: "300" became "100""#),
-    // S3's times have no milliseconds.
-    (".s3 list_objects_v2", r#":39.258000+00:00" became "2026-12-26 23:00:39+00:00""#),
-    (".s3 list_objects_v2", r#":38.916000+00:00" became "2026-12-26 23:00:38+00:00""#),
-    (".s3 list_objects_v2", r#":10.351000+00:00" became "2026-12-31 04:57:10+00:00""#),
-    (".s3 list_objects_v2", r#":09.129000+00:00" became "2026-12-31 04:57:09+00:00""#),
-];
 
 #[tokio::test(flavor = "multi_thread")]
 async fn members_of_two_releases_run_side_by_side() -> Result<()> {
@@ -148,19 +129,17 @@ async fn end_the_upgrade(release: &Release) -> Result<()> {
     let program = release.unpack(folder.path())?;
     type Use = fn(&Cluster) -> Result<()>;
     let finish: Use = |cluster| cluster.command(&["controller", "finish-upgrade"])?.ok().map(drop);
-    let since_first_release: [Use; 2] = [
-        |cluster| {
-            let setting = json!({ "name": "defaultLogDriverMode", "value": "non-blocking" });
-            done(&cluster.controllers[0].aws_address, "PutAccountSettingDefault", &setting).map(drop)
-        },
-        |cluster| {
-            let answer =
-                call_query(&cluster.controllers[0].aws_address, "ec2", "Action=DescribeSubnets&Version=2016-11-15")?;
-            ensure!(answer.body.contains("<subnetId>"), "{}", answer.body);
-            Ok(())
-        },
-    ];
-    let (old, new) = since_first_release.split_at(if has_other_services(release) { 2 } else { 0 });
+    let since_first_release: [Use; 1] = [|cluster| {
+        let setting = json!({ "name": "defaultLogDriverMode", "value": "non-blocking" });
+        done(&cluster.controllers[0].aws_address, "PutAccountSettingDefault", &setting).map(drop)
+    }];
+    let subnets = |cluster: &Cluster| -> Result<String> {
+        let answer =
+            call_query(&cluster.controllers[0].aws_address, "ec2", "Action=DescribeSubnets&Version=2016-11-15")?;
+        let (_, rest) = answer.body.split_once("<subnetId>").with_context(|| answer.body.clone())?;
+        Ok(rest.chars().take_while(|letter| *letter != '<').collect())
+    };
+    let (old, new) = since_first_release.split_at(has_other_services(release).into());
     for what_is_new in new.iter().chain([&finish]) {
         let options = Options { controllers: 1, instances: 0, program: program.clone(), ..Options::default() };
         let mut cluster = Cluster::start(options).await?;
@@ -173,11 +152,13 @@ async fn end_the_upgrade(release: &Release) -> Result<()> {
         cluster.command(&["load-balancer", "list"])?.ok()?;
         let target = "AmazonEC2ContainerRegistry_V20150921.DescribeRepositories";
         ensure!(call_in(&cluster.controllers[0].aws_address, "us-east-1/ecr", target, &json!({}))?.status == 200);
+        let default_subnet = subnets(&cluster)?;
         old.iter().try_for_each(|known| known(&cluster))?;
         ensure!(cluster.command(&["service", "scale", "none", "1"])?.code != 0);
         ensure!(can_go_back(&cluster)? == has_older_schema);
         what_is_new(&cluster)?;
         ensure!(!can_go_back(&cluster)?);
+        ensure!(subnets(&cluster)? == default_subnet);
         cluster.finish().await?;
     }
     Ok(())
@@ -194,9 +175,7 @@ async fn data_and_command_line_of_each_release_are_taken() -> Result<()> {
 
 fn open_data(release: &Release) -> Result<()> {
     let opened = Run::of(Command::new(release.script("check")).arg(&release.name).arg(drydock_tests::binary()))?;
-    let is_corrected = |line: &str| CORRECTED.iter().any(|(read, end)| line.contains(read) && line.ends_with(end));
-    let is_right = opened.code == 0 || (!opened.stdout.is_empty() && opened.stdout.lines().all(is_corrected));
-    ensure!(is_right, "{}{}", opened.stdout, opened.stderr);
+    ensure!(opened.code == 0, "{}{}", opened.stdout, opened.stderr);
     Ok(())
 }
 
@@ -284,6 +263,11 @@ async fn write_one_of_each(cluster: &Cluster, ecs: &Ecs, release: &Release) -> R
     if release.folder.join("applications.json").exists() {
         let mut fill = Command::new("python3");
         fill.arg(release.script("applications.py")).args(["fill", &url, "us-west-2"]);
+        Run::of(fill.env("AWS_EC2_METADATA_DISABLED", "true"))?.ok()?;
+    }
+    if release.folder.join("stores.json").exists() {
+        let mut fill = Command::new("python3");
+        fill.arg(release.script("stores.py")).args(["fill", &url, "eu-north-1"]);
         Run::of(fill.env("AWS_EC2_METADATA_DISABLED", "true"))?.ok()?;
     }
     let mut empties = web("empties", "nginx:1");

@@ -14,6 +14,8 @@ use crate::{Membership, RaftId};
 pub(super) const EARLY_TICKS: u64 = 3;
 /// Ticks between the places of such voters.
 const EARLY_GAP_TICKS: u64 = 2;
+/// The most ticks between the timeouts of two voters. After a leader's port has closed, these gaps are the whole wait.
+const GAP_TICKS_MAX: u64 = 7;
 
 pub(super) fn raft_config(config: &Config, id: RaftId, applied: u64) -> raft::Config {
     raft::Config {
@@ -56,7 +58,7 @@ pub(super) fn election_timeout(
     let count = candidates().count() as u64;
     let rank = candidates().position(|voter| voter == id)? as u64;
     let gaps = count.saturating_sub(1).max(1);
-    let gap = (last.checked_sub(first)? / gaps).min((election * 3 / 10).max(1));
+    let gap = (last.checked_sub(first)? / gaps).min((election * 3 / 10).clamp(1, GAP_TICKS_MAX));
     (gap > 0).then(|| first + (rank + term) % count * gap)
 }
 

@@ -296,6 +296,7 @@ impl<S: StateMachine, P: Peers> Driver<S, P> {
     /// Does what the core wants until it wants nothing more.
     fn work(&mut self) -> Result<(), Fatal> {
         while let Some(work) = self.core.ready()? {
+            self.shared.set_busy_since(Some(Instant::now()));
             self.perform(work.effects)?;
             let answers = work.reads.into_iter().map(|read| self.read(&read)).collect::<Result<Vec<_>, _>>()?;
             if let Some(meta) = work.install {
@@ -313,6 +314,7 @@ impl<S: StateMachine, P: Peers> Driver<S, P> {
             for input in answers.into_iter().chain(std::mem::take(&mut self.later)) {
                 self.core.handle(input)?;
             }
+            self.shared.set_busy_since(None);
             if let Some(index) = self.core.removed_at() {
                 let members = self.core.status().membership.as_ref().clone();
                 return Err(Fatal::Removed { id: self.core.id(), index, members });

@@ -2,6 +2,7 @@
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
 
 use crossbeam_channel::{Sender, TrySendError};
 
@@ -24,6 +25,8 @@ pub(super) struct Shared {
     pub(super) folder: SnapshotFolder,
     /// Bytes of peers' messages in the channel.
     pub(super) queued_bytes: AtomicUsize,
+    /// When the driver began its present piece of work. `None` while it waits for inputs.
+    pub(super) busy_since: Mutex<Option<Instant>>,
 }
 
 impl Shared {
@@ -44,6 +47,10 @@ impl Shared {
 
     pub(super) fn set_status(&self, status: Arc<Status>) {
         *self.status.lock().unwrap_or_else(PoisonError::into_inner) = status;
+    }
+
+    pub(super) fn set_busy_since(&self, since: Option<Instant>) {
+        *self.busy_since.lock().unwrap_or_else(PoisonError::into_inner) = since;
     }
 
     pub(super) fn set_snapshot(&self, meta: SnapshotMeta) {
@@ -122,6 +129,13 @@ impl<O: Send + 'static> Handle<O> {
     #[must_use]
     pub fn status(&self) -> Arc<Status> {
         self.shared.status.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// For how long the replica has been writing or applying one batch. [`Self::status`] is at least that old.
+    #[must_use]
+    pub fn busy_for(&self) -> Duration {
+        let since = *self.shared.busy_since.lock().unwrap_or_else(PoisonError::into_inner);
+        since.map_or(Duration::ZERO, |since| since.elapsed())
     }
 
     /// The members as of what is applied here.

@@ -37,6 +37,7 @@ pub(super) fn start<S: StateMachine, P: Peers>(
         snapshot: Mutex::new(Some(snapshot)),
         folder,
         queued_bytes: AtomicUsize::new(0),
+        busy_since: Mutex::new(None),
     });
     let (sender, receiver) = bounded(INPUTS_QUEUED_MAX);
     let intake = Arc::new(Intake::default());

@@ -18,8 +18,8 @@ use tonic::transport::{Channel, Endpoint};
 use super::queue::PeerQueue;
 use super::{DISMISSED_KEY, Dismissed, Unreachable};
 use crate::limits::{
-    PEER_CONNECT_MAX, PEER_KEEPALIVE_INTERVAL, PEER_KEEPALIVE_TIMEOUT, PEER_MESSAGE_BYTES_MAX, PEER_REDIAL_MAX,
-    PEER_REDIAL_MIN, PEER_REFUSED_WAIT, PEER_WINDOW_BYTES, UNREACHED_MIN,
+    ONE_MACHINE_KEEPALIVE, PEER_CONNECT_MAX, PEER_KEEPALIVE_INTERVAL, PEER_KEEPALIVE_TIMEOUT, PEER_MESSAGE_BYTES_MAX,
+    PEER_REDIAL_MAX, PEER_REDIAL_MIN, PEER_REFUSED_WAIT, PEER_WINDOW_BYTES, UNREACHED_MIN,
 };
 
 /// The way to one peer. Dropping it ends its task and its stream.
@@ -85,10 +85,14 @@ impl Link {
         hello: PeerHello,
         unreachable: Unreachable,
         dismissed: watch::Sender<Option<(Dismissed, RaftId)>>,
-        keepalive: Duration,
+        one_machine: bool,
         runtime: &tokio::runtime::Handle,
     ) -> Result<Self, tonic::transport::Error> {
-        let endpoint = endpoint(address)?;
+        let mut endpoint = endpoint(address)?;
+        if one_machine {
+            endpoint =
+                endpoint.http2_keep_alive_interval(ONE_MACHINE_KEEPALIVE).keep_alive_timeout(ONE_MACHINE_KEEPALIVE);
+        }
         let link = Self {
             queue: PeerQueue::default(),
             // A channel spawns its worker on the current runtime.
@@ -104,7 +108,7 @@ impl Link {
         let dialler = Dialler {
             id,
             address: address.to_owned(),
-            endpoint: endpoint.http2_keep_alive_interval(keepalive),
+            endpoint,
             hello,
             queue: link.queue.clone(),
             connected: Arc::clone(&link.connected),

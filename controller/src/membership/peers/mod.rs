@@ -9,7 +9,6 @@ pub(crate) mod server;
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
-use std::time::Duration;
 
 use drydock_consensus::{Identity, Membership, Peers, RaftId, SnapshotFetch};
 use drydock_leader::level;
@@ -19,7 +18,6 @@ use link::Link;
 use tokio::sync::watch;
 use tonic::transport::Channel;
 
-use crate::limits::{ONE_MACHINE_KEEPALIVE, PEER_STREAM_KEEPALIVE_INTERVAL};
 use crate::membership::members::Directory;
 
 /// What the peers' port tells of us and expects of others.
@@ -84,8 +82,8 @@ struct Shared {
     speaks: AtomicBool,
     /// Set when a member refuses this controller for good: why, and which.
     dismissed: watch::Sender<Option<(Dismissed, RaftId)>>,
-    /// The time between pings on a stream of raft messages.
-    keepalive: Duration,
+    /// See [`crate::Config::one_machine`].
+    one_machine: bool,
     runtime: tokio::runtime::Handle,
 }
 
@@ -129,7 +127,7 @@ impl Links {
             unreachable: OnceLock::new(),
             speaks: AtomicBool::new(true),
             dismissed: watch::Sender::new(None),
-            keepalive: if one_machine { ONE_MACHINE_KEEPALIVE } else { PEER_STREAM_KEEPALIVE_INTERVAL },
+            one_machine,
             runtime,
         }))
     }
@@ -166,8 +164,15 @@ impl Links {
             }
             let hello = credentials.hello(id);
             let dismissed = self.0.dismissed.clone();
-            match Link::open(id, &address, hello, Arc::clone(unreachable), dismissed, self.0.keepalive, &self.0.runtime)
-            {
+            match Link::open(
+                id,
+                &address,
+                hello,
+                Arc::clone(unreachable),
+                dismissed,
+                self.0.one_machine,
+                &self.0.runtime,
+            ) {
                 Ok(link) => drop(open.insert(id, link)),
                 Err(error) => tracing::error!(peer = id, address, %error, "a member's peer address can't be dialled"),
             }
@@ -206,6 +211,14 @@ impl Links {
     pub(crate) fn is_before(&self, peer: RaftId, schema: u32) -> bool {
         let levels = self.0.levels.lock().unwrap_or_else(PoisonError::into_inner);
         levels.get(&peer).is_some_and(|level| *level < schema)
+    }
+
+    /// The connected peer with the earliest release, if that release has an earlier schema than this one.
+    pub(crate) fn oldest_peer(&self) -> Option<RaftId> {
+        let mut levels = self.0.levels.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let open = self.lock();
+        levels.retain(|id, level| *level < SCHEMA && open.get(id).is_some_and(Link::connected));
+        levels.into_iter().min_by_key(|(_, level)| *level).map(|(id, _)| id)
     }
 
     /// The peer called: dial it now if it isn't connected, or isn't known yet.

@@ -149,6 +149,9 @@ impl Peer for PeerService {
 
     async fn identify(&self, request: Request<IdentifyRequest>) -> Result<Response<IdentifyResponse>, Status> {
         let core = self.forwarded.core().ok_or_else(|| Status::unavailable("starting"))?;
+        if request.get_ref().check_disk {
+            core.disk.probe.check().await;
+        }
         let removed = self.directory.now().removed.contains(&request.into_inner().id);
         Ok(Response::new(IdentifyResponse { removed, ..core.identify() }))
     }

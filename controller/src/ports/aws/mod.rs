@@ -68,7 +68,6 @@ use crate::limits::{API_MESSAGE_BYTES_MAX, AWS_BODY_MAX, AWS_BODY_READ_MAX};
 use crate::metrics::{self, Face};
 use crate::ports::{browsers, files};
 use crate::requests::caller::Caller;
-use crate::requests::context::Freshness;
 use crate::requests::errors::ApiError;
 use crate::services::Client;
 
@@ -401,10 +400,7 @@ async fn call(
             };
             core.write_for_client(request, client).await
         }
-        false => {
-            core.catch_up().await;
-            core.read(request, caller, Freshness::default()).await
-        }
+        false => core.read_for_aws(request, caller).await,
     };
     let mut response = answered?.response;
     health::leave_out_words(&mut response);

@@ -28,7 +28,8 @@ pub(super) fn routes() -> Router<Port> {
 /// Whether this controller can answer: it is a member, some controller leads, and it can check credentials.
 async fn health(State(port): State<Port>) -> Response {
     let core = &port.core;
-    let leads = core.takes_part().is_ok() && core.leaderships.now().leader.is_some() && core.has_lease();
+    let leads =
+        core.takes_part().is_ok() && core.leaderships.now().leader.is_some() && core.has_lease() && !core.is_stalled();
     let (status, word) =
         if leads { (StatusCode::OK, "available") } else { (StatusCode::SERVICE_UNAVAILABLE, "unavailable") };
     let load = json!({

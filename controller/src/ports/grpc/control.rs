@@ -116,7 +116,7 @@ impl ControlApi {
 impl Control for ControlApi {
     async fn status(&self, _: Request<StatusRequest>) -> Result<Response<StatusResponse>, Status> {
         self.core.takes_part()?;
-        Ok(Response::new(self.core.status().await))
+        Ok(Response::new(self.core.checked_status().await))
     }
 
     async fn add_controller(

@@ -1,9 +1,10 @@
 //! EC2 during an upgrade from the first release, which has no default VPC.
 
+use drydock_model::arn::Scope;
 use drydock_requests::{Request, Response};
+use drydock_state::State;
 use drydock_state::command::SCHEMA_CALLS;
 
-use crate::requests::caller::Caller;
 use crate::requests::errors::ApiError;
 use crate::services::{Hooks, Host};
 
@@ -15,16 +16,9 @@ impl Hooks for Ec2 {
         &["ec2"]
     }
 
-    async fn serve_read(
-        &self,
-        host: &dyn Host,
-        request: &mut Request,
-        _: &Caller,
-    ) -> Result<Option<Response>, ApiError> {
-        let has_generated_type = matches!(request, Request::Call(call) if call.rpc.package == "ec2");
-        if has_generated_type && host.schema() < SCHEMA_CALLS {
-            host.try_to_finish_upgrade().await?;
-        }
-        Ok(None)
+    /// The end of the upgrade creates the default VPC. A read must not end it, and so sees a preview.
+    fn read(&self, host: &dyn Host, state: &State, scope: &Scope, request: &Request) -> Result<Response, ApiError> {
+        let preview = if state.schema() < SCHEMA_CALLS { host.preview_upgrade(state) } else { None };
+        host.read_state(preview.as_ref().unwrap_or(state), scope, request)
     }
 }

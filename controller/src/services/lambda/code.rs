@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use drydock_access::permissions::Permission;
+use drydock_check::{Account, Unreadable};
 use drydock_kit::{Restriction, refused};
 use drydock_lambda::proto::lambda::{
     CreateFunctionRequest, FunctionConfiguration, GetFunctionResponse, ListFunctionsResponse,
@@ -202,7 +203,20 @@ pub(super) fn complete(host: &dyn Host, state: &State, scope: &Scope, response: 
     super::downloads::add_location(host, response);
 }
 
-pub(crate) fn open_configuration(
+/// The functions of a region, with their variables decrypted.
+pub(crate) fn opened_functions(
+    host: &dyn Host,
+    account: &Account<'_>,
+) -> Result<Vec<FunctionConfiguration>, Unreadable> {
+    let mut functions: Vec<FunctionConfiguration> =
+        account.list("lambda:ListFunctions", serde_json::json!({}), "Functions")?;
+    for function in &mut functions {
+        open_configuration(host, account.query.state, account.query.scope, function);
+    }
+    Ok(functions)
+}
+
+pub(super) fn open_configuration(
     host: &dyn Host,
     state: &State,
     scope: &Scope,

@@ -1,0 +1,179 @@
+//! Calls and data of earlier releases that must keep working, and the way back to those releases.
+
+use anyhow::{Context as _, Result, ensure};
+use drydock_tests::aws_port::{call_in, done};
+use drydock_tests::cluster::{Cluster, Options, READY_MAX};
+use drydock_tests::process::Run;
+use drydock_tests::{releases, wait};
+use serde_json::json;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::net::{TcpListener, TcpStream};
+
+use crate::says;
+
+fn single() -> Options {
+    Options { controllers: 1, instances: 0, ..Options::default() }
+}
+
+/// One controller of release 0.3.0.
+async fn of_third_release() -> Result<Option<Cluster>> {
+    let Some(release) = releases::all()?.into_iter().find(|release| release.name == "dccfcb3") else { return Ok(None) };
+    let mut cluster = Cluster::prepare(single()).await?;
+    cluster.controllers[0].program = release.unpack(cluster.folder())?;
+    cluster.begin().await?;
+    Ok(Some(cluster))
+}
+
+async fn restart_with_this_release(cluster: &mut Cluster) -> Result<()> {
+    cluster.controllers[0].stop().await?;
+    cluster.controllers[0].program = drydock_tests::binary();
+    cluster.controllers[0].start()?;
+    cluster.ready().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn grpc_calls_without_required_members_work_and_are_reported() -> Result<()> {
+    let mut cluster = Cluster::start(single()).await?;
+    assert!(cluster.call_table("efs:CreateFileSystem", json!({})).await?["FileSystemId"].is_string());
+    let group = json!({ "DBParameterGroupName": "tuned", "DBParameterGroupFamily": "postgres17" });
+    cluster.call_table("rds:CreateDBParameterGroup", group).await?;
+    let rule = json!({ "Name": "hourly", "ScheduleExpression": "rate(1 hour)", "State": "OFF" });
+    cluster.call_table("events:PutRule", rule.clone()).await?;
+    says(&cluster, &["check"], &["refused-on-aws", "rds:CreateDBParameterGroup", "'description'"]).await?;
+
+    cluster.controllers[0].configure(&json!({ "settings": { "like_aws": true } }))?;
+    restart_with_this_release(&mut cluster).await?;
+    wait::holds("like_aws refuses the call", READY_MAX, async || {
+        let refusal = cluster.call_table("events:PutRule", rule.clone()).await.err().context("it has worked")?;
+        ensure!(refusal.to_string().contains("enum value set"), "{refusal}");
+        Ok(())
+    })
+    .await?;
+    cluster.finish().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn a_folder_and_a_backup_that_have_lost_an_agent_hash_open() -> Result<()> {
+    let Some(mut cluster) = of_third_release().await? else { return Ok(()) };
+    let address = cluster.controllers[0].aws_address.clone();
+    let resources = ["CPU", "MEMORY"].map(|name| json!({ "name": name, "type": "INTEGER", "integerValue": 1024 }));
+    done(
+        &address,
+        "RegisterContainerInstance",
+        &json!({ "versionInfo": { "agentHash": "4023248" }, "totalResources": resources }),
+    )?;
+    let instances = cluster.run("container-instance list --quiet")?;
+    let backup = cluster.folder().join("backup");
+    Run::of(cluster.client(&["controller", "backup"]).arg(&backup))?.ok()?;
+    let mut large = crate::web("large", "nginx");
+    large["containerDefinitions"][0]["command"] = json!(["x".repeat(60_000)]);
+    while cluster.apis()?[0].status().await?.controllers[0].snapshot_index <= 1 {
+        done(&address, "RegisterTaskDefinition", &large)?;
+    }
+    // The log behind the snapshot then has a digest that covers the hash.
+    (0..1_100).try_for_each(|_| done(&address, "CreateCluster", &json!({})).map(drop))?;
+    restart_with_this_release(&mut cluster).await?;
+    assert_eq!(cluster.run("container-instance list --quiet")?, instances);
+
+    cluster.controllers[0].stop().await?;
+    let data = cluster.controllers[0].data_dir.clone();
+    std::fs::remove_dir_all(&data)?;
+    Run::of(cluster.client(&["controller", "restore", "--data-dir"]).args([data, backup]))?.ok()?;
+    cluster.controllers[0].start()?;
+    says(&cluster, &["container-instance", "list", "--quiet"], &[&instances]).await?;
+    cluster.finish().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn only_a_stored_change_ends_an_upgrade_and_the_audit_trail_names_it() -> Result<()> {
+    let Some(mut cluster) = of_third_release().await? else { return Ok(()) };
+    restart_with_this_release(&mut cluster).await?;
+    let address = &cluster.controllers[0].aws_address;
+    for (scope, target, request) in [
+        ("us-east-1/dynamodb", "DynamoDB_20120810.Scan", json!({ "TableName": "missing" })),
+        (
+            "us-east-1/dynamodb",
+            "DynamoDB_20120810.UpdateItem",
+            json!({ "TableName": "missing", "Key": { "id": { "S": "a" } } }),
+        ),
+        ("us-east-1/kinesis", "Kinesis_20131202.DeleteStream", json!({ "StreamName": "missing" })),
+        (
+            "us-east-1/kinesis",
+            "Kinesis_20131202.PutRecord",
+            json!({ "StreamName": "missing", "PartitionKey": "a", "Data": "AAAA" }),
+        ),
+        ("us-east-1/ecs", "AmazonEC2ContainerServiceV20141113.DeleteDaemon", json!({ "daemonArn": "missing" })),
+    ] {
+        let answer = call_in(address, scope, target, &request)?;
+        assert_eq!(answer.status, 400, "{target}: {}", answer.body);
+        assert!(cluster.apis()?[0].status().await?.can_go_back, "{target} has ended the upgrade");
+    }
+    cluster.call_table("kinesis:CreateStream", json!({ "StreamName": "orders", "ShardCount": 1 })).await?;
+    assert!(!cluster.apis()?[0].status().await?.can_go_back);
+    let trail = says(&cluster, &["audit"], &["FinishUpgrade"]).await?;
+    assert!(
+        trail.lines().any(|line| line.contains("FinishUpgrade") && line.contains("kinesis:CreateStream")),
+        "{trail}"
+    );
+    cluster.finish().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn two_releases_found_a_cluster_whichever_wins_the_election() -> Result<()> {
+    for release in releases::all()?.into_iter().filter(|release| release.has_command("trust").unwrap()) {
+        for old in 0..2 {
+            let mut cluster = Cluster::prepare(Options { controllers: 2, ..single() }).await?;
+            cluster.controllers[old].program = release.unpack(cluster.folder())?;
+            cluster.begin().await.with_context(|| release.name.clone())?;
+            for member in &cluster.controllers {
+                done(&member.aws_address, "CreateCluster", &json!({ "clusterName": member.name }))?;
+            }
+            cluster.finish().await?;
+        }
+    }
+    Ok(())
+}
+
+/// Returns the address of a relay that changes a byte of each long run of `a` in the responses.
+async fn damaging_relay(target: &str) -> Result<String> {
+    let listener = TcpListener::bind("127.0.0.1:0").await?;
+    let address = listener.local_addr()?.to_string();
+    let target = target.to_owned();
+    tokio::spawn(async move {
+        while let Ok((client, _)) = listener.accept().await {
+            let (mut requests, mut to_client) = client.into_split();
+            let (mut responses, mut to_server) = TcpStream::connect(&target).await.unwrap().into_split();
+            tokio::spawn(async move { tokio::io::copy(&mut requests, &mut to_server).await });
+            tokio::spawn(async move {
+                let mut buffer = vec![0; 65_536];
+                while let Ok(length @ 1..) = responses.read(&mut buffer).await {
+                    if let Some(at) = buffer[..length].windows(32).position(|run| run == [b'a'; 32]) {
+                        buffer[at + 16] = b'b';
+                    }
+                    drop(to_client.write_all(&buffer[..length]).await);
+                }
+            });
+        }
+    });
+    Ok(address)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_backup_that_would_not_restore_does_not_replace_the_previous_one() -> Result<()> {
+    let cluster = Cluster::start(single()).await?;
+    let member = &cluster.controllers[0];
+    assert_eq!(crate::buckets::s3(member, "PUT /shop", &[], b"").await?.status, 200);
+    assert_eq!(crate::buckets::s3(member, "PUT /shop/a", &[], &[b'a'; 100_000]).await?.status, 200);
+    let backup = cluster.folder().join("backup");
+    Run::of(cluster.client(&["controller", "backup"]).arg(&backup))?.ok()?;
+    let good = std::fs::read(&backup)?;
+
+    let endpoint = damaging_relay(&member.api_address).await?;
+    let ran = Run::of(cluster.client(&["--endpoint", &endpoint, "controller", "backup"]).arg(&backup))?;
+    assert!(ran.code == 1 && ran.stderr.contains("the verification has failed"), "{ran:?}");
+    assert!(std::fs::read(&backup)? == good);
+    cluster.finish().await
+}
