@@ -42,7 +42,7 @@ Resources:
 ";
 
 fn drydock(laptop: &Laptop, arguments: &str) -> Result<String> {
-    laptop.run(&format!("HOME=/srv/home AWS_PROFILE=prod '{}' {arguments} 2>&1", drydock_tests::binary().display()))
+    laptop.run(&format!("HOME=/srv/user AWS_PROFILE=prod '{}' {arguments} 2>&1", drydock_tests::binary().display()))
 }
 
 fn dev(laptop: &Laptop, settings: &str) -> Result<String> {
@@ -71,7 +71,7 @@ async fn registry_logins_are_announced_and_can_be_switched_off() -> Result<()> {
     let write = |path: &str, text: &str| laptop.machines.write(LAPTOP, Path::new(path), text);
     write("/usr/local/bin/docker-credential-ecr-login", LOGIN_PROGRAM)?;
     write("/usr/local/bin/docker-credential-keychain", LOGIN_PROGRAM)?;
-    write("/srv/home/.docker/config.json", r#"{"credHelpers": {"127.0.0.1:9": "keychain"}}"#)?;
+    write("/srv/user/.docker/config.json", r#"{"credHelpers": {"127.0.0.1:9": "keychain"}}"#)?;
     write("stack.yaml", SERVICE)?;
     write("app/Dockerfile", &format!("FROM {IMAGE}\n"))?;
     let images = "images: {app: app}\n";
@@ -81,7 +81,7 @@ async fn registry_logins_are_announced_and_can_be_switched_off() -> Result<()> {
     let output = dev(&laptop, images)?;
     for text in [
         &format!("{ECR} has used your credentials, through docker-credential-ecr-login with AWS_PROFILE=prod"),
-        "127.0.0.1:9 has used your credentials, through /srv/home/.docker/config.json",
+        "127.0.0.1:9 has used your credentials, through /srv/user/.docker/config.json",
         "builds and pulls may use your Docker logins",
     ] {
         assert!(output.contains(text) && !output.contains("hunter2"), "{text}: {output}");
