@@ -25,6 +25,7 @@ pub(super) async fn complete(arguments: Arguments, words: &mut Vec<OsString>) ->
     }
     let is_new = cluster.is_new()?;
     let defaults = [
+        (!arguments.for_project, "--for-project".to_owned()),
         (is_new && arguments.controllers.is_none(), "--controllers=1".to_owned()),
         (is_new && arguments.instances.is_none(), "--instances=1".to_owned()),
         (is_new && !arguments.fast, "--fast".to_owned()),

@@ -27,6 +27,22 @@ TEMPLATE = """Resources:
     Properties: { ServiceName: made-in-FOLDER, TaskDefinition: !Ref Definition, DesiredCount: 0 }
 Outputs: { Url: { Value: !GetAtt Api.ApiEndpoint } }
 """
+MODULE = """provider "aws" { region = "us-east-1" }
+resource "aws_ecs_task_definition" "web" {
+  family                = "web"
+  skip_destroy          = true
+  container_definitions = jsonencode([{ name = "app", image = "app", memory = 64, dockerLabels = { "harmless" = "no" } }])
+}
+resource "aws_ecs_service" "web" {
+  name            = "web"
+  task_definition = aws_ecs_task_definition.web.arn
+  desired_count   = 1
+  deployment_circuit_breaker {
+    enable   = true
+    rollback = true
+  }
+}
+"""
 
 
 def create(parent):
@@ -72,6 +88,8 @@ def separate():
     assert [(len(layout["controllers"]), layout["instances"]) for layout in layouts] == [(1, 1), (1, 1)]
     assert [owner(folder) for folder in (first, second / "src", HOME)] == ["first", "second", "first"]
     assert owner(second, DRYDOCK_ENDPOINT="127.0.0.1:7700") == "first"
+    use_the_default_vpc("us-east-1")
+    use_the_default_vpc("eu-west-1")
 
     drydock(second, "dev --destroy")
     drydock(second / "src", "down --volumes")
@@ -83,6 +101,20 @@ def separate():
     assert orders(4566) == ["one book"]
     drydock(first, "down --volumes")
     assert not [*DATA.glob("projects/*"), *DATA.glob("dev/shop/*"), *registry()["projects"]]
+
+
+def use_the_default_vpc(region):
+    """Stacks expect several zones, although there is one instance."""
+    ec2, ecs, elb = (boto3.client(name, region, endpoint_url="http://127.0.0.1:4566") for name in ("ec2", "ecs", "elbv2"))
+    subnets = {subnet["AvailabilityZone"][-1]: subnet["SubnetId"] for subnet in ec2.describe_subnets()["Subnets"] if subnet["DefaultForAz"]}
+    assert sorted(subnets) == ["a", "b", "c"]
+    elb.create_load_balancer(Name="web", Subnets=list(subnets.values()))
+    ecs.create_cluster(clusterName="jobs")
+    containers = [{"name": "app", "image": "app"}]
+    ecs.register_task_definition(family="job", networkMode="awsvpc", cpu="256", memory="512", containerDefinitions=containers)
+    network = {"awsvpcConfiguration": {"subnets": [subnets["c"]]}}
+    response = ecs.run_task(cluster="jobs", taskDefinition="job", launchType="FARGATE", networkConfiguration=network)
+    assert [task["availabilityZone"] for task in response["tasks"]] == [f"{region}c"], response
 
 
 def simultaneous():
@@ -170,6 +202,18 @@ def composed(path):
         drydock(folder / "src", "dev --plan", KEY=name)
         assert owner(folder / "src") == name
     assert sorted(file.read_text() for file in DATA.glob("compose/shop/*")) == ["a", "b"]
+
+
+def rolled_back_by_ecs(mirror):
+    folder = create("first")
+    (HOME / ".terraformrc").write_text(f'provider_installation {{\n  filesystem_mirror {{ path = "{mirror}" }}\n}}\n')
+    (folder / "drydock.yaml").write_text("terraform: src\n")
+    (folder / "src/main.tf").write_text(MODULE)
+    drydock(folder, DEV)
+    assert "The stack is up to date" in drydock(folder, DEV)
+    (folder / "src/main.tf").write_text(MODULE.replace("harmless", "drydock.sim/start-error"))
+    for _ in range(2):
+        assert "web runs an outdated version" in drydock(folder, DEV, 4)
 
 
 def released(program):

@@ -1,4 +1,5 @@
-"""`drydock dev` notices old code after a rollback. With the argument `watching`, it also recovers without a save."""
+"""`drydock dev` notices old code after a rollback. With the argument `watching`, it also recovers without a save, and replaces a
+task that has a fixed host port."""
 
 import os
 import pathlib
@@ -17,6 +18,13 @@ CMD read version </www/index.html; test -e /allowed/$version$SUFFIX && exec busy
 PROJECT = """cloudformation: site.yaml
 images: { site: { build: app } }
 services: { web: { volumes: ["./allowed:/allowed"], environment: { SUFFIX: "" } } }
+"""
+FIXED_PORT = """  Bridged:
+    Type: AWS::ECS::TaskDefinition
+    Properties:
+      ContainerDefinitions:
+        - { Name: app, Image: site, Memory: 64, StopTimeout: 2, Command: [busybox, httpd, -f, -h, /www], PortMappings: [{ ContainerPort: 80, HostPort: 8099 }] }
+  Fixed: { Type: AWS::ECS::Service, Properties: { ServiceName: fixed, TaskDefinition: !Ref Bridged, DesiredCount: 1 } }
 """
 
 
@@ -47,12 +55,15 @@ def recovery():
     assert "the deployment of web was rolled back" in LOG.read_text()
     save("allowed/3")
     until(lambda: "web runs the new version" in LOG.read_text() and curl(web) == "3")
+    until(lambda: curl("http://127.0.0.1:8099") == "3")
+    assert "fixed uses the host port 8099" in LOG.read_text()
 
 
 del os.environ["DRYDOCK_ENDPOINT"]
 save("site/drydock.yaml", PROJECT)
 os.chdir("site")
-save("site.yaml", pathlib.Path(__file__).with_name("site.yaml").read_text().split("  Worker:")[0] + BREAKER)
+template = pathlib.Path(__file__).with_name("site.yaml").read_text().split("  Worker:")[0] + BREAKER
+save("site.yaml", template + (FIXED_PORT if "watching" in sys.argv else ""))
 save("app/Dockerfile", DOCKERFILE)
 save("app/version", "1")
 save("allowed/1")

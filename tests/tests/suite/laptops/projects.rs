@@ -1,7 +1,7 @@
 //! `drydock dev` without an endpoint: each folder's cluster, and the build that runs in it. These tests need the usual ports to themselves.
 
 use anyhow::Result;
-use drydock_tests::{releases, stage};
+use drydock_tests::{aws_clients, releases, stage};
 
 use super::one_port::run_natively;
 
@@ -64,4 +64,14 @@ async fn once_fails_while_a_rollback_keeps_old_code_running() -> Result<()> {
 #[ignore = "full"]
 async fn a_rollback_is_shown_and_the_build_is_tried_again() -> Result<()> {
     run_natively("rollbacks.py watching").await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn once_fails_while_terraforms_task_definition_is_rolled_back() -> Result<()> {
+    let Some(mirror) = aws_clients::provider_mirror().filter(|_| crate::is_installed("terraform")) else {
+        drydock_tests::skipped("it needs Terraform with a mirror of providers");
+        return Ok(());
+    };
+    run_natively(&format!("projects.py rolled_back_by_ecs '{}'", mirror.display())).await
 }

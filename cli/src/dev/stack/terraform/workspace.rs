@@ -30,7 +30,7 @@ const ENDPOINT_NAMES: &str = "acm apigateway apigatewayv2 appautoscaling autosca
     cloudwatchevents cloudwatchlogs codebuild codedeploy codepipeline codestarconnections dynamodb ec2 ecr ecs efs elasticache elb \
     elbv2 firehose iam kinesis kms lambda rds route53 secretsmanager servicediscovery sfn sns sqs ssm sts wafv2 xray";
 /// The provider's default of 25 would retry a request that the proxy has refused for an hour.
-const RETRIES_MAX: u32 = 5;
+const RETRIES_MAX: u32 = 7;
 
 /// Terraform's list of the installed modules.
 #[derive(Default, Deserialize)]
