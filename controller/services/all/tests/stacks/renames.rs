@@ -227,3 +227,42 @@ fn a_renamed_rule_is_deleted_when_the_template_drops_it() {
         assert_eq!(open, rules.iter().map(|(_, port)| u64::from(*port)).collect());
     }
 }
+
+#[test]
+fn a_declaration_can_move_into_its_parent() {
+    let policy = with_policy("Policy", &["A", "B"], "s3:GetObject");
+    let rule = |port: u16| json!({ "IpProtocol": "tcp", "FromPort": port, "ToPort": port, "CidrIp": "10.0.0.0/8" });
+    let subscription = json!({ "Protocol": "sqs", "Endpoint": { "Fn::GetAtt": ["Queue", "Arn"] } });
+    let mut bare = policy["Resources"].clone();
+    bare.as_object_mut().unwrap().remove("Policy");
+    bare["Queue"] = json!({ "Type": "AWS::SQS::Queue" });
+    bare["Topic"] = json!({ "Type": "AWS::SNS::Topic" });
+    bare["Group"] = json!({ "Type": "AWS::EC2::SecurityGroup", "Properties": { "GroupDescription": "web" } });
+
+    let mut separate = bare.clone();
+    separate["Policy"] = policy["Resources"]["Policy"].clone();
+    separate["Subscription"] = json!({ "Type": "AWS::SNS::Subscription", "Properties": subscription });
+    separate["Subscription"]["Properties"]["TopicArn"] = json!({ "Ref": "Topic" });
+    for (name, port) in [("Moved", 80), ("Dropped", 81)] {
+        separate[name] = json!({ "Type": "AWS::EC2::SecurityGroupIngress", "Properties": rule(port) });
+        separate[name]["Properties"]["GroupId"] = json!({ "Fn::GetAtt": ["Group", "GroupId"] });
+    }
+
+    let mut inline = bare.clone();
+    let document = &separate["Policy"]["Properties"]["PolicyDocument"];
+    inline["A"]["Properties"]["Policies"] = json!([{ "PolicyName": "own", "PolicyDocument": document }]);
+    inline["Topic"]["Properties"]["Subscription"] = json!([subscription]);
+    inline["Group"]["Properties"]["SecurityGroupIngress"] = json!([rule(80)]);
+
+    let cloud = &mut Cloud::new();
+    deploy(cloud, "CreateStack", &json!({ "Resources": separate }));
+    for (resources, count) in [(inline, 1), (bare, 0)] {
+        assert_eq!(deploy(cloud, "UpdateStack", &json!({ "Resources": resources })), "UPDATE_COMPLETE");
+        assert_eq!(roles_that_may(cloud, "GetObject"), ["A"][..count]);
+        assert_eq!(list(&done(&mut cloud.world, "sns:ListSubscriptions", json!({}))["Subscriptions"]).len(), count);
+        let rules = done(&mut cloud.world, "ec2:DescribeSecurityGroupRules", json!({}));
+        let ports: Vec<u64> =
+            list(&rules["SecurityGroupRules"]).iter().filter_map(|rule| rule["FromPort"].as_u64()).collect();
+        assert_eq!(ports, [80][..count]);
+    }
+}

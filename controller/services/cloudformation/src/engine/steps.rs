@@ -348,7 +348,7 @@ impl Round<'_> {
         }
         if let Some(heir) = self.heir(&resource).or_else(|| self.pass_to_borrower(&resource)) {
             let reason = format!(
-                "The resource is kept, because the stack still declares it as {heir}. On AWS, such an update may fail or delete it."
+                "The resource is kept, because the stack still declares it in {heir}. On AWS, such an update may fail or delete it."
             );
             self.announce(&mut resource, "DELETE_SKIPPED", &reason);
             return self.forget(key);

@@ -11,7 +11,7 @@ use drydock_kit::resources::{Purpose, Run};
 use drydock_kit::{Refusal, Registry};
 use serde_json::Value;
 
-use super::{Round, calls};
+use super::{Round, calls, inline};
 use crate::proto::state::{Stack, StackResource};
 use crate::store::{CLEANING, CLEANING_REVERTED, DELETED, DELETING, ROLLING_BACK};
 use crate::types::{NESTED_STACK, custom};
@@ -48,7 +48,16 @@ impl Round<'_> {
     pub(super) fn heir(&self, obsolete: &StackResource) -> Option<String> {
         let heirs: Option<Vec<String>> =
             self.deletion(obsolete).iter().map(|call| self.owner(obsolete, call)).collect();
-        heirs?.pop()
+        heirs.and_then(|mut heirs| heirs.pop()).or_else(|| self.inline_heir(obsolete))
+    }
+
+    fn inline_heir(&self, obsolete: &StackResource) -> Option<String> {
+        if !matches!(&*self.stack.status, CLEANING | CLEANING_REVERTED) {
+            return None;
+        }
+        let planned = self.plan.resources.iter().filter(|planned| obsolete.needs.contains(&planned.logical_id));
+        let mut parents = planned.filter_map(|planned| self.current(&planned.logical_id));
+        parents.find(|parent| inline::declares(parent, obsolete)).map(|parent| parent.logical_id.clone())
     }
 
     /// Makes a declared resource the owner of what it has borrowed from an obsolete one, and returns its logical id.
@@ -107,7 +116,10 @@ impl Round<'_> {
         let (name, holder) =
             holders.iter().find(|(name, holder)| holder.r#type == new.r#type && !name.starts_with(&own))?;
         let (stack, _) = name.split_once('/')?;
-        let message = format!("{physical_id} already exists in stack {stack}, as {}.", holder.logical_id);
+        let message = format!(
+            "{physical_id} already exists in stack {stack}, as {}. A stack refactor can rename it.",
+            holder.logical_id
+        );
         Some(Refusal { exception: "AlreadyExists".to_owned(), message })
     }
 
@@ -165,6 +177,7 @@ impl Round<'_> {
             (!resource.is_retired && planned.contains(&*resource.logical_id))
                 || (may_return && resource.born <= stack.plan)
         });
+        resources.extend(resources.iter().flat_map(inline::policies).collect::<Vec<_>>());
         resources
     }
 }
