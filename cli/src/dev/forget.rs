@@ -17,7 +17,10 @@ pub(crate) async fn own_cluster(cluster: &OwnCluster) -> Result<(), Failure> {
         }
     }
     let (mut registry, lock) = Registry::lock()?;
-    registry.projects.retain(|project| project.cluster.as_ref().is_none_or(|own| own.id != cluster.id));
+    let owners =
+        registry.projects.extract_if(.., |project| project.cluster.as_ref().is_some_and(|own| own.id == cluster.id));
+    registry.emptied.extend(owners.map(|project| project.folder));
+    registry.emptied.retain(|folder| folder.exists());
     registry.write(&lock)
 }
 

@@ -3,7 +3,7 @@
 use drydock_proto::ecs::{NetworkMode, PortMapping, Scope, TaskDefinition};
 
 /// The ports that only one task of a container instance can have.
-pub(super) fn host_ports(definition: &TaskDefinition) -> Vec<i32> {
+fn host_ports(definition: &TaskDefinition) -> Vec<i32> {
     let mappings = definition.container_definitions.iter().flat_map(|container| &container.port_mappings);
     let port = |mapping: &PortMapping| match definition.network_mode() {
         NetworkMode::Host => mapping.container_port,

@@ -110,6 +110,7 @@ pub async fn run(arguments: Arguments, options: &Options, screen: Screen) -> Res
             let Some(cluster) = &project.cluster else { return forget::sharer(&project.folder) };
             let down = projects::down_command(&cluster.data_dir()?);
             session.say(&format!("Its cluster keeps running until `{down} --volumes` removes it."));
+            session.say("Without a project, a cluster holds no deliveries to other machines.");
             Ok(())
         } else if arguments.once {
             session.run_once().await

@@ -15,7 +15,6 @@ use drydock_proto::elasticloadbalancingv2::{TargetDescription, TargetHealthState
 use drydock_words::address::target_groups;
 use futures_util::future::try_join_all;
 
-use super::machine_wide;
 use super::rollback::Rollback;
 use crate::client::Kind;
 use crate::commands::{Context, locate, pages, target_group};
@@ -236,10 +235,6 @@ impl Services {
                 ..Default::default()
             };
             service.context.client.ask(Kind::Idempotent, request).await?;
-            // On a single instance, a new task would wait for the old task's port for ever.
-            if !machine_wide::host_ports(&service.definition).is_empty() {
-                service.stop(&old_tasks).await?;
-            }
         } else {
             // A blue/green deployment would bake for minutes, and its shift of the listener would show up in a plan.
             service.stop(&old_tasks).await?;

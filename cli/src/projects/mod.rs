@@ -38,7 +38,7 @@ impl<'a> Place<'a> {
     }
 
     /// The nearest project wins, because a worktree may be inside another one.
-    fn of(folder: &Path, registry: &'a Registry) -> Self {
+    pub(crate) fn of(folder: &Path, registry: &'a Registry) -> Self {
         // Below a project file, a Compose file is only a part of that project.
         let has_project_file = folder.ancestors().any(|folder| first_file(folder, &FILE_NAMES).is_some());
         let names: &[&str] = if has_project_file { &FILE_NAMES } else { &COMPOSE_FILE_NAMES };
@@ -205,7 +205,7 @@ mod tests {
             std::fs::write(file, "").unwrap();
         }
         let projects = ["shop", "blog"].map(|name| Project::new(&home.path().join(name), name, None));
-        let registry = Registry { projects: projects.into(), shared_network: None };
+        let registry = Registry { projects: projects.into(), ..Registry::default() };
         for (file, expected) in cases {
             let found = match Place::of(file.parent().unwrap(), &registry) {
                 Place::Started { project, .. } => project.name.as_str(),

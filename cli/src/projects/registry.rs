@@ -1,6 +1,7 @@
 //! The file `projects.json`, which says which cluster each project folder uses. It is beside the clusters' data, because `drydock dev`
 //! writes nothing into a project, and because a file in the project would be copied with it.
 
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::ErrorKind;
 use std::os::unix::fs::MetadataExt as _;
@@ -22,6 +23,9 @@ pub(crate) struct Registry {
     pub(crate) projects: Vec<Project>,
     /// The [`Marks::network`] of the shared cluster when it was last seen.
     pub(crate) shared_network: Option<u8>,
+    /// The folders whose own cluster was removed. Repeating `down --volumes` there must not remove the shared cluster.
+    #[serde(default)]
+    pub(crate) emptied: BTreeSet<PathBuf>,
 }
 
 /// A folder in which `drydock dev` has run.
@@ -77,6 +81,13 @@ impl Project {
     pub(crate) fn new(folder: &Path, name: &str, cluster: Option<OwnCluster>) -> Self {
         let identity = Identity::of(folder);
         Self { folder: folder.to_owned(), identity, name: name.to_owned(), name_after_move: None, cluster }
+    }
+
+    /// Whether its folder is now beside its old path, as after `mv shop shop-old`.
+    fn was_renamed(&self) -> bool {
+        let siblings = self.folder.parent().and_then(|parent| parent.read_dir().ok());
+        self.identity.is_some()
+            && siblings.into_iter().flatten().flatten().any(|sibling| Identity::of(&sibling.path()) == self.identity)
     }
 
     /// Records where the project is now, and the name that it has there.
@@ -157,7 +168,9 @@ impl Registry {
                 && (project.folder == folder || Identity::of(&project.folder) != identity)
         };
         let projects = || self.projects.iter();
-        projects().position(is_same).or_else(|| projects().position(|project| project.folder == folder))
+        projects()
+            .position(is_same)
+            .or_else(|| projects().position(|project| project.folder == folder && !project.was_renamed()))
     }
 
     pub(crate) fn own_clusters(&self) -> impl Iterator<Item = (&Project, &OwnCluster)> {
@@ -185,12 +198,14 @@ mod tests {
         let [first, moved, other] = ["first", "moved", "other"].map(|name| home.path().join(name));
         std::fs::create_dir(&first).unwrap();
         std::fs::create_dir(&other).unwrap();
-        let mut registry = Registry { projects: vec![Project::new(&first, "first", None)], shared_network: None };
+        let mut registry = Registry { projects: vec![Project::new(&first, "first", None)], ..Registry::default() };
         assert_eq!(registry.position(&other), None);
 
-        std::fs::rename(&first, &moved).unwrap();
+        std::fs::rename(&first, other.join("away")).unwrap();
         std::fs::create_dir(&first).unwrap();
         assert_eq!(registry.position(&first), Some(0));
+        std::fs::rename(other.join("away"), &moved).unwrap();
+        assert_eq!(registry.position(&first).is_none(), Identity::of(&moved).is_some());
         assert_eq!(registry.position(&moved), Identity::of(&moved).map(|_| 0));
 
         for _ in 0..2 {

@@ -37,14 +37,6 @@ impl Capacity {
         }
     }
 
-    /// A project's single instance offers at least as much as the three of a plain `up` together, unless the user has chosen a size.
-    pub(super) fn for_project(self) -> Self {
-        if self.limits_fargate {
-            return self;
-        }
-        Self { cpu: self.cpu.max(3 * CPU_MIN), memory_mib: self.memory_mib.max(3 * MEMORY_MIB_MIN), ..self }
-    }
-
     /// What was asked for, or what a middling machine has: pretended ones take nothing of this one.
     #[must_use]
     pub fn pretended(cpu: Option<u32>, memory_mib: Option<u32>) -> Self {
@@ -88,8 +80,6 @@ mod tests {
         assert_eq!((least.cpu, least.memory_mib), (2_048, 4_096));
         assert_eq!(Capacity::of(Some(256), Some(512), 3), Capacity { cpu: 256, memory_mib: 512, limits_fargate: true });
         assert!(!least.limits_fargate);
-        assert_eq!(least.for_project(), Capacity { cpu: 6_144, memory_mib: 12_288, limits_fargate: false });
-        assert_eq!(Capacity::of(Some(256), None, 1).for_project().cpu, 256);
     }
 
     #[test]

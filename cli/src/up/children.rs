@@ -94,8 +94,6 @@ pub struct Children {
     /// How long agents may take to stop their tasks and end; then they are killed.
     pub agent_grace: Duration,
     pub(super) exposure: Exposure,
-    /// Whether the default VPC has subnets in zones without an instance.
-    pub(super) all_default_subnets: bool,
 }
 
 impl Children {
@@ -134,7 +132,6 @@ impl Children {
             port_forwarder: None,
             agent_grace: AGENT_GRACE,
             exposure: Exposure::of(layout),
-            all_default_subnets: false,
         };
         (children, receiver)
     }
@@ -407,9 +404,6 @@ impl Children {
         let letters = zone_letters(zone, self.layout.zones().len().min(self.layout.instances.into()));
         for (attribute, value) in self.capacity.fargate_attributes(&letters) {
             config["attributes"][attribute] = json!(value);
-        }
-        if self.all_default_subnets {
-            config["attributes"][drydock_state::State::ALL_DEFAULT_SUBNETS] = json!("true");
         }
         self.start_agent_with(name, &config)
     }

@@ -6,12 +6,14 @@ use std::time::{Duration, Instant};
 use bollard::Docker;
 use clap::Args;
 use drydock_node_agent::{helper, leftovers};
+use drydock_proto::control::ListLocalProjectsRequest;
 
 use super::console::Console;
 use super::container::detached::Volume;
 use super::holder::{self, Holder};
 use super::layout::{self, DataDir, LAYOUT_FILE, LOCK_FILE};
 use super::{clean, erase, image};
+use crate::client::{Client, Kind};
 use crate::failure::Failure;
 use crate::output::Screen;
 use crate::output::reminder::{Reminder, waiting_for};
@@ -67,17 +69,14 @@ pub async fn run(mut arguments: Arguments, screen: Screen) -> Result<(), Failure
 /// The data folder that the command means here, or `None` for the shared cluster.
 async fn choose_folder(removes_data: bool, screen: &Screen) -> Result<Option<PathBuf>, Failure> {
     let registry = Registry::read()?;
-    match (Place::here(&registry)?, registry.sharers().next()) {
-        (Place::Started { project, .. }, _) => {
-            return project.cluster.as_ref().map(|cluster| cluster.data_dir()).transpose();
-        }
-        (Place::Unstarted, Some(other)) if removes_data => {
-            return Err(Failure::Usage(format!(
-                "this project has no cluster, and the shared cluster has the data of {}: run the command there to remove that data",
-                other.folder.display()
-            )));
-        }
-        _ => {}
+    if let Place::Started { project, .. } = Place::here(&registry)? {
+        return project.cluster.as_ref().map(|cluster| cluster.data_dir()).transpose();
+    }
+    if removes_data && let Some(reason) = objection_to_removal(&registry).await? {
+        let down = projects::down_command(&layout::default_path()?);
+        return Err(Failure::Usage(format!(
+            "this project has no cluster, and {reason}. `{down} --volumes` removes the shared cluster"
+        )));
     }
     // A project's data is only removed from its own folder, or by name.
     let chosen = projects::cluster_by_default(&registry).await?.filter(|_| !removes_data);
@@ -91,6 +90,25 @@ async fn choose_folder(removes_data: bool, screen: &Screen) -> Result<Option<Pat
         }
     }
     chosen.map(|cluster| cluster.data_dir()).transpose()
+}
+
+/// Why the command probably doesn't mean the shared cluster's data, in a folder that has no cluster of its own.
+async fn objection_to_removal(registry: &Registry) -> Result<Option<String>, Failure> {
+    let is_project = |folder: &PathBuf| matches!(Place::of(folder, registry), Place::Unstarted);
+    let Some(here) = std::env::current_dir().ok().filter(is_project) else { return Ok(None) };
+    if here.ancestors().any(|folder| registry.emptied.contains(folder)) && projects::has_data(None).await? {
+        return Ok(Some("its own was already removed".to_owned()));
+    }
+    let mut owners: Vec<PathBuf> = registry.sharers().map(|project| project.folder.clone()).collect();
+    // Only the cluster knows the projects of release 0.4.0. A cluster that doesn't respond must still be removable.
+    if owners.is_empty()
+        && let Some(endpoint) = projects::running_endpoint(None).await?
+        && let Ok(response) = Client::new(&endpoint, true)?.ask(Kind::Read, ListLocalProjectsRequest {}).await
+        && !response.projects.iter().any(|project| here.starts_with(&project.folder))
+    {
+        owners.extend(response.projects.into_iter().map(|project| project.folder.into()));
+    }
+    Ok(owners.first().map(|owner| format!("the shared cluster has the data of {}", owner.display())))
 }
 
 /// Stops a cluster without a look at the projects. The default is the shared cluster.

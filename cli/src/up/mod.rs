@@ -87,9 +87,6 @@ pub struct Arguments {
     /// Marks the process that --detach starts.
     #[arg(long, hide = true)]
     in_background: bool,
-    /// Marks a project's own cluster, whose single instance stands for three.
-    #[arg(long, hide = true)]
-    for_project: bool,
     /// The number of controllers, from 1 to 7 and preferably odd [default: 3, or the previous value].
     #[arg(long, value_name = "N")]
     controllers: Option<u16>,
@@ -225,7 +222,6 @@ impl Arguments {
                 std::path::absolute(folder).map_err(Failure::system(format!("can't find {}", folder.display())))?;
             children.s3_folder = Some(whole);
         }
-        children.all_default_subnets = self.for_project;
         children.like_aws = self.like_aws;
         children.skip_unsupported = self.skip_unsupported;
         children.engines = self.engines.clone();
@@ -331,7 +327,6 @@ async fn run_cluster(arguments: &Arguments, path: &Path, site: &Site, screen: Sc
     notes.iter().for_each(|note| console.line(note));
     let docker = runtime(arguments.runtime, &console).await?;
     let capacity = Capacity::of(arguments.instance_cpu, arguments.instance_memory, layout.instances);
-    let capacity = if arguments.for_project { capacity.for_project() } else { capacity };
     let fleet = Capacity::pretended(arguments.instance_cpu, arguments.instance_memory);
     let (mut children, mut notices) = Children::new(&data, &layout, docker.is_some(), (capacity, fleet), aws);
     arguments.configure(&mut children)?;

@@ -24,10 +24,9 @@ pub(super) async fn complete(arguments: Arguments, words: &mut Vec<OsString>) ->
         words.extend(["--data-dir".into(), cluster.data_dir()?.into()]);
     }
     let is_new = cluster.is_new()?;
+    // The three instances stay, because EC2 services need them for their zones and their fixed host ports.
     let defaults = [
-        (!arguments.for_project, "--for-project".to_owned()),
         (is_new && arguments.controllers.is_none(), "--controllers=1".to_owned()),
-        (is_new && arguments.instances.is_none(), "--instances=1".to_owned()),
         (is_new && !arguments.fast, "--fast".to_owned()),
         (is_new && arguments.api_port.is_none(), format!("--api-port={}", cluster.ports.api)),
         // A container doesn't remember its published port.

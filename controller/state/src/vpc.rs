@@ -9,9 +9,9 @@ use drydock_model::cidr::Cidr;
 use drydock_model::security_group::DEFAULT_GROUP;
 use siphasher::sip::SipHasher13;
 
-use crate::command::{SCHEMA_ACCOUNTS, SCHEMA_FAIR_STORES};
+use crate::command::SCHEMA_ACCOUNTS;
 use crate::key::{ScopeId, SubnetKey};
-use crate::subnets::{DEFAULT_SUBNET_PREFIX, letters};
+use crate::subnets::DEFAULT_SUBNET_PREFIX;
 use crate::tables::State;
 
 /// A subnet, whoever made it known.
@@ -32,9 +32,6 @@ fn derive(vpc: u64, what: &str) -> u64 {
 }
 
 impl State {
-    /// With this attribute on an instance, the default VPC has subnets in the usual three zones, even if they have no instances.
-    pub const ALL_DEFAULT_SUBNETS: &str = "drydock.all-default-subnets";
-
     /// The id of the default VPC, which is the same in each region.
     #[must_use]
     pub fn vpc_id(&self) -> String {
@@ -71,24 +68,7 @@ impl State {
 
     /// The zones that have a subnet of the VPC's own. None where only described names are taken.
     fn default_zones(&self, scope: ScopeId) -> BTreeSet<Arc<str>> {
-        match self.scope(scope) {
-            _ if !self.has_default_subnets() => BTreeSet::new(),
-            Some(scope) => self.default_zones_in(scope),
-            None => self.zones(scope),
-        }
-    }
-
-    /// Load balancers need subnets in two zones, so a cluster with a single instance can ask for more than its own zone.
-    fn default_zones_in(&self, scope: &Scope) -> BTreeSet<Arc<str>> {
-        let mut zones = self.zones_in(scope);
-        if self.schema() >= SCHEMA_FAIR_STORES && letters(&scope.region).any(|zone| !zones.contains(&zone)) {
-            let own = self.scope_id(scope).into_iter().flat_map(|id| self.clusters(id, None)).map(|cluster| cluster.id);
-            let mut instances = own.chain(self.hosting_for(scope)).flat_map(|cluster| self.instances(cluster));
-            if instances.any(|row| row.attribute(Self::ALL_DEFAULT_SUBNETS).is_some()) {
-                zones.extend(letters(&scope.region));
-            }
-        }
-        zones
+        if self.has_default_subnets() { self.zones(scope) } else { BTreeSet::new() }
     }
 
     pub(crate) fn has_default_subnets(&self) -> bool {
@@ -145,7 +125,7 @@ impl State {
             found.insert(Arc::clone(&id), KnownSubnet { id, availability_zone, cidr, is_default });
         };
         let scope_id = self.scope_id(scope);
-        let zones = if self.has_default_subnets() { self.default_zones_in(scope) } else { BTreeSet::new() };
+        let zones = if self.has_default_subnets() { self.zones_in(scope) } else { BTreeSet::new() };
         for (zone, range) in self.ranges_of(zones, scope_id) {
             add(&self.default_subnet(&zone), &zone, Some(range), true);
         }

@@ -85,7 +85,7 @@ def separate():
     assert orders(17702) == []
     assert f"http://127.31.{registry()['projects'][0]['cluster']['marks']['network']}.255:" in output
     layouts = [json.loads(file.read_text()) for file in DATA.glob("projects/*/up.json")]
-    assert [(len(layout["controllers"]), layout["instances"]) for layout in layouts] == [(1, 1), (1, 1)]
+    assert [(len(layout["controllers"]), layout["instances"]) for layout in layouts] == [(1, 3), (1, 3)]
     assert [owner(folder) for folder in (first, second / "src", HOME)] == ["first", "second", "first"]
     assert owner(second, DRYDOCK_ENDPOINT="127.0.0.1:7700") == "first"
     use_the_default_vpc("us-east-1")
@@ -104,7 +104,7 @@ def separate():
 
 
 def use_the_default_vpc(region):
-    """Stacks expect several zones, although there is one instance."""
+    """Stacks expect several zones."""
     ec2, ecs, elb = (boto3.client(name, region, endpoint_url="http://127.0.0.1:4566") for name in ("ec2", "ecs", "elbv2"))
     subnets = {subnet["AvailabilityZone"][-1]: subnet["SubnetId"] for subnet in ec2.describe_subnets()["Subnets"] if subnet["DefaultForAz"]}
     assert sorted(subnets) == ["a", "b", "c"]
@@ -154,6 +154,12 @@ def stopped_moved_and_deleted():
     advice = drydock(moved, DEV).split("still has a cluster. `drydock ")[1].split("`")[0]
     drydock(moved, advice)
     assert [project["folder"] for project in registry()["projects"]] == [str(moved)]
+
+    third = create("third")
+    drydock(third, DEV)
+    drydock(third, "down --volumes")
+    assert "already removed" in drydock(third, "down --volumes", 2)
+    assert (DATA / "up/up.json").exists()
 
     (DATA / "projects.json").write_text("{")
     assert "is damaged" in drydock(moved, "down --volumes", 1)
@@ -222,7 +228,11 @@ def released(program):
     queue(4566).send_message(MessageBody="one book")
     assert owner(first) == "first"
     # The release's cluster is still running.
-    assert url in drydock(first, DEV)
+    assert str(first) in drydock(second, "down --volumes", 2)
+    output = drydock(first, DEV)
+    assert url in output and "it is restarted" in output and "neither holds" not in output, output
+    drydock(first, "down")
+    drydock(first, "up -d --runtime=simulated --like-aws")
     drydock(first, "down")
     # Either folder may be the first to meet the new program.
     for folders in ((second, first), (first, second)):

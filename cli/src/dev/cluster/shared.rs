@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 use std::net::{SocketAddr, TcpStream};
 use std::path::Path;
 
-use drydock_proto::control::LocalProject;
+use drydock_proto::control::{LocalProject, StatusRequest};
 
 use super::{Request, free_ports, loopback_network, stopped_again};
-use crate::client::Client;
+use crate::client::{Client, Kind};
 use crate::dev::{record, state};
 use crate::failure::Failure;
 use crate::projects;
@@ -57,8 +57,23 @@ async fn start(request: &Request<'_>, registry: &Registry) -> Result<Client, Fai
     request.client(None).await?.ok_or_else(stopped_again)
 }
 
+/// A cluster that has kept running since an upgrade would send the stack's webhooks instead of holding them.
+async fn stop_earlier_release(request: &Request<'_>) -> Result<(), Failure> {
+    let deploys = !request.arguments.plan && !request.arguments.destroy;
+    // Releases before 0.5.0 don't report their schema.
+    if deploys
+        && let Some(client) = request.client(None).await?
+        && client.ask(Kind::Read, StatusRequest {}).await?.log_schema == 0
+    {
+        request.screen.note("note: an earlier release runs the shared cluster, so it is restarted with its data");
+        down::stop_cluster(None, false, request.screen).await?;
+    }
+    Ok(())
+}
+
 /// Fails if the cluster has a project of the same name from another folder.
 pub(super) async fn join(request: &Request<'_>, registry: &mut Registry) -> Result<Client, Failure> {
+    stop_earlier_release(request).await?;
     let client = match running(request, registry).await? {
         Some(client) => client,
         None => start(request, registry).await?,
