@@ -3,11 +3,16 @@
 Each part that starts `from nothing` gets a region of its own. A transcript was written for a cluster in memory, so the real cluster may
 refuse a request. That is no error: replay.rs lists the writes that have never succeeded.
 """
-import base64, json, re, time
+import base64
+import json
+import re
+import time
+from collections.abc import Callable
 from pathlib import Path
-from typing import Any, Callable
+from typing import Any
 
-import boto3, botocore.exceptions
+import boto3
+import botocore.exceptions
 
 FOLDER = Path(__file__).resolve().parents[1] / "generated/transcripts"
 REQUEST = re.compile(r"([a-z0-9-]+):(\w+) (\{.*\})(?: -> .*)?")
@@ -65,7 +70,7 @@ class Part:
     def build(self) -> None:
         """Sends the requests, except for those that would undo a write before a digest covers it."""
         self.call("ecs", "CreateCluster", {}, self.region)
-        for line, result in zip(self.lines, map(str.strip, self.lines[1:])):
+        for line, result in zip(self.lines, map(str.strip, self.lines[1:]), strict=False):
             if line.startswith(("settle", "wait ")):
                 time.sleep(2)
             elif (parts := REQUEST.fullmatch(line)) and result.startswith(("{", "[")):
@@ -83,7 +88,7 @@ def play(names: list[str], call: Callable[..., Any], expand: Callable[..., objec
     scripts = [text.splitlines() for text in texts if text.startswith("nothing")]
     regions = boto3.Session().get_available_regions("ec2")
     assert len(scripts) <= len(regions), "there are more parts than regions"
-    parts = [Part(lines, region, call, expand) for lines, region in zip(scripts, regions)]
+    parts = [Part(lines, region, call, expand) for lines, region in zip(scripts, regions, strict=False)]
     for part in parts:
         part.build()
     midway()
