@@ -103,6 +103,9 @@ fn no_type_is_deleted_by_a_rename() {
             resource.pointer_mut(&format!("/Properties/{name}")).into_iter().for_each(|given| *given = value.into());
         }
     }
+    // The service needs its cluster's default strategy, and this world has no hosts for its Fargate tasks.
+    every["Resources"]["Service"]["Properties"]["DesiredCount"] = 0.into();
+    every["Resources"]["Scalable"]["Properties"]["MinCapacity"] = 0.into();
     every["Resources"]["Service"]["DependsOn"] = json!(["Listener", "Providers"]);
     let mut planner = Cloud::new();
     planner.done("CreateStack", Cloud::request("every", &every.to_string(), &[]));
