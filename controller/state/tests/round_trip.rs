@@ -1,5 +1,6 @@
 //! Every field of every row survives a snapshot. The rows are made from the descriptors of `snapshot.proto`, so a new table or field is
 //! covered without a change here.
+#![allow(clippy::unwrap_used, reason = "tests")]
 
 use std::collections::BTreeMap;
 

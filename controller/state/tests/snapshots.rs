@@ -65,6 +65,7 @@ fn chunks_are_bounded() {
 }
 
 /// A state with an instance that has an `agentHash`, and the snapshot that release 0.3.0 would make of it.
+#[allow(clippy::unwrap_used, reason = "a test")]
 fn without_agent_hash(schema: u32) -> (World, Vec<Vec<u8>>) {
     let mut world = World::default().at_schema(schema);
     world.cluster("default");
