@@ -265,11 +265,6 @@ async fn write_one_of_each(cluster: &Cluster, ecs: &Ecs, release: &Release) -> R
         fill.arg(release.script("applications.py")).args(["fill", &url, "us-west-2"]);
         Run::of(fill.env("AWS_EC2_METADATA_DISABLED", "true"))?.ok()?;
     }
-    if release.folder.join("stores.json").exists() {
-        let mut fill = Command::new("python3");
-        fill.arg(release.script("stores.py")).args(["fill", &url, "eu-north-1"]);
-        Run::of(fill.env("AWS_EC2_METADATA_DISABLED", "true"))?.ok()?;
-    }
     let mut empties = web("empties", "nginx:1");
     empties["containerDefinitions"][0]["dockerLabels"] = json!({});
     empties["containerDefinitions"][0]["linuxParameters"] = json!({ "capabilities": { "add": [], "drop": ["ALL"] } });
