@@ -106,9 +106,8 @@ impl Hooks for Kms {
         let (_, operation) = request.name();
         let mut planned = plan(host, &caller.scope, operation, &fields);
         if planned.is_err() {
-            // Another controller may just have created the key or its material. Clients don't retry after "not found", so a
-            // controller that is cut off must not say that.
-            host.read_strong().await?;
+            // Another controller may just have created the key or its material.
+            host.catch_up().await;
             planned = plan(host, &caller.scope, operation, &fields);
         }
         let Some(Plan { mut response, work, is_dry_run }) = planned? else { return Ok(None) };
