@@ -50,6 +50,8 @@ pub struct Outside {
     pub policy: OutsidePolicy,
     /// Terraform downloads modules and providers without the user's logins.
     pub withholds_terraform_logins: bool,
+    /// A CDK app runs without the user's settings for Maven, Gradle and NuGet.
+    pub withholds_package_logins: bool,
 }
 
 /// The definition of the infrastructure.

@@ -5,9 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bollard::Docker;
+use bollard::auth::DockerCredentials;
 use bollard::errors::Error;
 use drydock_model::registry::is_ecr;
 use drydock_node_agent::runtime::docker::stored_login;
+use drydock_proto::control::DescribeOutsideRequest;
 use drydock_proto::ecs::{ContainerDefinition, Task};
 use drydock_simulator::rehearsal::Materials;
 use drydock_simulator::rehearsal::pace::hazards::SIMULATED_ID_CHARS;
@@ -16,6 +18,9 @@ use drydock_simulator::rehearsal::units::Span;
 use futures_util::future::join_all;
 
 use super::live::Live;
+use crate::client::Kind;
+use crate::commands::Context;
+use crate::failure::Failure;
 use crate::up::image::{engine, is_there, logins};
 
 /// Wait for a registry's answer; then it isn't known whether it has the image.
@@ -40,6 +45,7 @@ enum Answer {
 /// Notes of each image that is deployed and doesn't run now whether it is there; one that isn't can't be pulled in the rehearsal.
 /// `tasks` are those that the cluster remembers, the newest first. Drydock's own registry lacks the images in `unpushed`.
 pub(super) async fn ask(
+    context: &Context,
     live: &Live,
     tasks: &[Task],
     unpushed: &[String],
@@ -68,7 +74,7 @@ pub(super) async fn ask(
         Ok(docker) => runs(docker, tasks).await,
         Err(_) => false,
     };
-    let answers = join_all(new.values().map(|container| of_docker(docker.as_ref(), is_ours, container)));
+    let answers = join_all(new.values().map(|container| of_docker(context, docker.as_ref(), is_ours, container)));
     for (image, answer) in new.keys().zip(answers.await) {
         let answer = match answer {
             Answer::Unknown(_) if needs_images && unpushed.contains(image) => {
@@ -114,7 +120,12 @@ async fn runs(docker: &Docker, tasks: &[Task]) -> bool {
     false
 }
 
-async fn of_docker(docker: Result<&Docker, &String>, is_ours: bool, container: &ContainerDefinition) -> Answer {
+async fn of_docker(
+    context: &Context,
+    docker: Result<&Docker, &String>,
+    is_ours: bool,
+    container: &ContainerDefinition,
+) -> Answer {
     let docker = match docker {
         Ok(docker) => docker,
         Err(why) => return Answer::Unknown(why.clone()),
@@ -127,13 +138,7 @@ async fn of_docker(docker: Result<&Docker, &String>, is_ours: bool, container: &
     if is_ours && is_there(docker, image).await {
         return Answer::There("this machine's Docker, which runs the cluster's tasks, has it");
     }
-    let question = async {
-        let login = match logins() {
-            Some(file) => stored_login(&file, image).await,
-            None => None,
-        };
-        docker.inspect_registry_image(image, login).await
-    };
+    let question = async { docker.inspect_registry_image(image, login(context, image).await).await };
     let has_own_login = container.repository_credentials.is_some() || is_ecr(image);
     match tokio::time::timeout(ANSWER_MAX, question).await {
         Ok(Ok(_)) => Answer::There("its registry has it; the instances' pull permissions weren't checked"),
@@ -157,6 +162,22 @@ async fn of_docker(docker: Result<&Docker, &String>, is_ours: bool, container: &
         }
         Err(_) => Answer::Unknown(format!("its registry didn't respond within {} s", ANSWER_MAX.as_secs())),
     }
+}
+
+/// The user's login for an image's registry. It is used only once the cluster has confirmed that no project withholds it.
+async fn login(context: &Context, image: &str) -> Option<DockerCredentials> {
+    let outside = context.client.ask(Kind::Read, DescribeOutsideRequest { with_mentions: false }).await;
+    let is_withheld = match outside.or_else(Failure::unless_unimplemented) {
+        Ok(outside) => outside.withholds_registry_logins,
+        // A caller who may not read the projects works with a shared cluster, and not with that of `drydock dev`.
+        Err(failure) => !matches!(failure, Failure::Refused { .. } | Failure::Ecs { .. }),
+    };
+    if is_withheld {
+        return None;
+    }
+    let login = stored_login(&logins()?, image).await?;
+    context.screen.note(&format!("note: {image} is looked up with your Docker login."));
+    Some(login)
 }
 
 fn one_line(text: &str) -> String {

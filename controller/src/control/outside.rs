@@ -28,9 +28,11 @@ impl Core {
         request: DescribeOutsideRequest,
     ) -> Result<DescribeOutsideResponse, ApiError> {
         let mut response = DescribeOutsideResponse::default();
-        if Policies::of(&self.view.now().state).is_empty() {
+        let policies = Policies::of(&self.view.now().state);
+        if policies.is_empty() {
             return Ok(response);
         }
+        response.withholds_registry_logins = policies.withhold_registry_logins();
         if request.with_mentions {
             response.mentions =
                 self.contained(Self::outside_mentions).await?.map_err(|error| ApiError::Unknown(error.to_string()))?;

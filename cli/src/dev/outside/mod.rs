@@ -87,7 +87,7 @@ pub(super) async fn review(session: &Session) {
 
 async fn show(session: &Session, request: DescribeOutsideRequest) -> Result<(), Failure> {
     let mut response = session.context.client.ask(Kind::Read, request).await.or_else(Failure::unless_unimplemented)?;
-    if session.plan().outside.policy.withholds_registry_logins {
+    if response.withholds_registry_logins {
         // Agents remember earlier pulls, which would make the setting look ineffective.
         response.logins.clear();
     }

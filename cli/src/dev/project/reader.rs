@@ -59,7 +59,11 @@ impl Reader<'_> {
             withholds_registry_logins: settings.registry_logins == shape::Switch::False,
         };
         validate(&policy).map_err(|error| self.wrong("outside.allow", &error.message))?;
-        Ok(Outside { policy, withholds_terraform_logins: settings.terraform_logins == shape::Switch::False })
+        Ok(Outside {
+            policy,
+            withholds_terraform_logins: settings.terraform_logins == shape::Switch::False,
+            withholds_package_logins: settings.package_logins == shape::Switch::False,
+        })
     }
 
     fn new_plan(&self, name: Option<String>, stack: Stack) -> Plan {

@@ -24,6 +24,7 @@ pub(super) struct Outside {
     pub allow: Vec<String>,
     pub registry_logins: Switch,
     pub terraform_logins: Switch,
+    pub package_logins: Switch,
 }
 
 /// The file's values keep their spelling, so a boolean arrives as a word.

@@ -250,6 +250,7 @@ fn a_project_allows_only_hosts_and_switches_each_kind_of_login() {
     let outside = read("{allow: Hooks.Example., registry_logins: false}").unwrap();
     assert_eq!(outside.policy.allowed_hosts, ["hooks.example"]);
     assert!(outside.policy.withholds_registry_logins && !outside.withholds_terraform_logins);
+    assert!(read("{package_logins: false}").unwrap().withholds_package_logins);
     assert!(read("{terraform_logins: false}").unwrap().withholds_terraform_logins);
     assert!(read("{allow: ['https://hooks.example']}").unwrap_err().contains("without a scheme"));
     assert!(read("{registry_logins: never}").unwrap_err().contains("false"));

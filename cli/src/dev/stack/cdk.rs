@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
+use std::sync::Once;
 
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -10,7 +11,7 @@ use serde_json::{Value, json};
 use super::environment::{Purpose, find_program};
 use super::progress::Progress;
 use super::tool::Runner;
-use super::{Site, files};
+use super::{Site, files, package_logins};
 use crate::commands::stack::assembly;
 use crate::commands::stack::source::{Wanted, read, wrong};
 use crate::dev::outside::docker_variables;
@@ -88,6 +89,12 @@ pub(super) async fn synthesize(app: &Cdk, site: &Site) -> Result<Vec<Wanted>, Fa
 
     screen.note("Synthesizing the CDK app.");
     let mut command = runner.command(&program, &folder, Purpose::App);
+    if site.outside.withholds_package_logins {
+        command.envs(package_logins::withhold(&runner.home)?);
+    } else if package_logins::may_exist(&runner.home) {
+        static ANNOUNCEMENT: Once = Once::new();
+        ANNOUNCEMENT.call_once(|| screen.note(package_logins::NOTE));
+    }
     // The app may run Docker to bundle its assets.
     let docker_variables = docker_variables(&site.outside, &runner.folder)?;
     command.envs(docker_variables.iter().cloned());

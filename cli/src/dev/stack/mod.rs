@@ -6,6 +6,7 @@ mod cloudformation;
 mod endpoint;
 mod environment;
 mod files;
+mod package_logins;
 mod progress;
 mod terraform;
 mod tool;

@@ -34,7 +34,7 @@ pub(super) struct Runner {
     pub(super) folder: PathBuf,
     log: File,
     log_path: PathBuf,
-    home: PathBuf,
+    pub home: PathBuf,
 }
 
 /// How a tool has ended.

@@ -63,7 +63,7 @@ pub(super) async fn gather(
     scenario.hazards.extend(total.hazards);
     scenario.unchecked.extend(total.unchecked);
     if let Origin::Drydock(context) = origin {
-        Box::pin(images::ask(live, &memory.tasks, &missing_images, scenario, materials)).await;
+        Box::pin(images::ask(context, live, &memory.tasks, &missing_images, scenario, materials)).await;
         Box::pin(traffic::observe(context, live, scenario, materials)).await;
     }
     let mut seen = BTreeSet::new();

@@ -54,7 +54,9 @@ impl Policies {
         self.0.iter().filter(|(_, policy)| !allows(policy)).map(|(name, _)| name.clone()).collect()
     }
 
-    pub(crate) fn withhold_registry_logins(&self) -> bool {
+    /// Whether any project has turned off the logins for registries.
+    #[must_use]
+    pub fn withhold_registry_logins(&self) -> bool {
         self.0.values().any(|policy| policy.withholds_registry_logins)
     }
 }

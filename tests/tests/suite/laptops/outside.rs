@@ -24,7 +24,7 @@ Resources:
         - {Name: app, Image: app, Memory: 64, Command: [sleep, '1000'], HealthCheck: {Command: [CMD, 'true'], Interval: 5}}
   Service:
     Type: AWS::ECS::Service
-    Properties: {TaskDefinition: !Ref Definition, DesiredCount: 1}
+    Properties: {ServiceName: app, TaskDefinition: !Ref Definition, DesiredCount: 1}
 ";
 const BALANCER: &str = "
 Resources:
@@ -48,6 +48,13 @@ fn drydock(laptop: &Laptop, arguments: &str) -> Result<String> {
 fn dev(laptop: &Laptop, settings: &str) -> Result<String> {
     laptop.machines.write(LAPTOP, Path::new("drydock.yaml"), &format!("cloudformation: stack.yaml\n{settings}"))?;
     drydock(laptop, "dev --once")
+}
+
+/// Rehearses the deployment of an image that only a registry could have.
+fn rehearse(laptop: &Laptop) -> Result<String> {
+    let container = json!({ "name": "app", "image": "127.0.0.1:9/next", "memory": 64 });
+    laptop.ecs("RegisterTaskDefinition", &json!({ "family": "next", "containerDefinitions": [container] }))?;
+    drydock(laptop, "simulate --deploy app=next 2>&1; [ $? = 1 ]")
 }
 
 /// Returns when an agent has tried to pull from ECR and from another registry.
@@ -90,10 +97,13 @@ async fn registry_logins_are_announced_and_can_be_switched_off() -> Result<()> {
     let limits = laptop.run(&format!("docker inspect --format '{format}' $(docker ps -q --filter health=healthy)"))?;
     assert_eq!(limits.trim(), "0 30000000000");
 
+    assert!(rehearse(&laptop)?.contains("127.0.0.1:9/next is looked up with your Docker login"));
+
     write("/run/logins.log", "")?;
     let settings = format!("{images}outside: {{registry_logins: false}}");
     dev(&laptop, &settings)?;
     pull(&laptop).await?;
+    assert!(!rehearse(&laptop)?.contains("your Docker login"));
     write("app/Dockerfile", "FROM 127.0.0.1:9/base\n")?;
     assert!(dev(&laptop, &settings).is_err());
     assert_eq!(laptop.run("cat /run/logins.log")?, "");
