@@ -113,3 +113,19 @@ fn a_wrong_digest_is_excused_only_where_a_release_may_have_lost_an_agent_hash() 
     chunks[1][at] = b'5';
     assert!(matches!(State::import(&chunks), Err(ImportError::Digest { .. })));
 }
+
+#[test]
+fn a_replica_remembers_its_latest_checkpoints_even_if_an_instance_never_had_an_agent_hash() {
+    let (mut world, _) = without_agent_hash(SCHEMA_STRICTER);
+    let request = r#"{"totalResources": [
+        {"name": "CPU", "type": "INTEGER", "integerValue": 1024}, {"name": "MEMORY", "type": "INTEGER", "integerValue": 1024}]}"#;
+    world.apply(Command::RegisterContainerInstance(serde_json::from_str(request).unwrap()));
+    let mut checkpoints = Vec::new();
+    for _ in 0..=drydock_state::CHECKPOINTS_MAX {
+        (0..CHECKPOINT_EVERY).for_each(|_| drop(world.apply(Command::NewEpoch)));
+        checkpoints.push(world.state.latest_checkpoint().unwrap());
+    }
+    for ((index, digest), is_remembered) in checkpoints.into_iter().zip([false, true]) {
+        assert_eq!(world.apply(Command::Checkpoint { index, digest }), Outcome::Checked(is_remembered));
+    }
+}

@@ -42,3 +42,21 @@ fn the_names_of_the_cluster_are_not_outside() {
     let hosts: Vec<&str> = found.iter().map(|mention| mention.host.as_str()).collect();
     assert_eq!(hosts, ["db.shop.internal", "pay.example", "files.example"]);
 }
+
+#[test]
+fn an_override_replaces_the_command_of_its_own_container_unless_it_is_empty() {
+    for (name, command, is_replaced) in
+        [("app", "\"https://new.example\"", true), ("app", "", false), ("other", "\"https://new.example\"", false)]
+    {
+        let input = format!(r#"{{"containerOverrides": [{{"name": "{name}", "command": [{command}]}}]}}"#);
+        let deployed = edited(&format!(
+            "Job = ECS::TaskDefinition {{ContainerDefinitions: [{{Name: app, Image: app, Memory: 64, Command: ['https://old.example']}}]}}
+            Nightly = Scheduler::Schedule {{ScheduleExpression: rate(1 day), FlexibleTimeWindow: {{Mode: 'OFF'}}}}
+            Nightly.Target = {{Arn: !GetAtt Cluster.Arn, RoleArn: !GetAtt ExecutionRole.Arn, Input: '{input}'}}
+            Nightly.Target.EcsParameters = {{TaskDefinitionArn: !Ref Job}}"
+        ));
+        let found = mentions(&deployed.account(), &[]).unwrap();
+        let hosts: Vec<&str> = found.iter().map(|mention| mention.host.as_str()).collect();
+        assert_eq!(hosts, [if is_replaced { "new.example" } else { "old.example" }], "{input}");
+    }
+}

@@ -33,11 +33,15 @@ fn another_machine_needs_the_consent_of_every_project() {
     let objectors = |world: &World, host| Policies::of(&world.state).objectors(host).join(" ");
     assert!(!put_policy(world, "shop", allowing(&[])));
     assert_eq!(objectors(world, "hooks.example"), "");
+    assert!(Policies::of(&world.state).is_empty());
 
     put_project(world, "blog");
     put_project(world, "shop");
     assert!(put_policy(world, "shop", allowing(&["*.example"])));
     put_project(world, "shop");
+    let policies = Policies::of(&world.state);
+    assert!(!policies.is_empty());
+    assert_eq!(policies.get("shop"), Some(&allowing(&["*.example"])));
     assert_eq!(objectors(world, "Hooks.EXAMPLE."), "blog");
     for host in ["hooks.example.test", "10.0.0.1", "pager", "localhost.test", "notlocalhost", "127.0.0.1.test"] {
         assert_eq!(objectors(world, host), "blog shop", "{host}");

@@ -75,7 +75,7 @@ mod tests {
     use std::sync::Arc;
 
     use drydock_proto::agent::AssignedTask;
-    use drydock_proto::ecs::TaskDefinition;
+    use drydock_proto::ecs::{KeyValuePair, TaskDefinition};
 
     use super::*;
 
@@ -109,6 +109,18 @@ mod tests {
                 place(&task.container(index), None, &mut host);
                 assert_eq!(host.cpu_shares, Some(*shares), "{size:?} {reservations:?}");
             }
+        }
+    }
+
+    #[test]
+    fn a_function_has_the_weight_of_its_memory_but_a_user_cannot_claim_to_be_one() {
+        let launch = serde_json::to_string(&Launch { memory_mib: 3_538, ..Launch::default() }).ok();
+        let variable = KeyValuePair { name: Some(drydock_model::lambda::LAUNCH.into()), value: launch };
+        let container = ContainerDefinition { environment: vec![variable], ..Default::default() };
+        let definition = Arc::new(TaskDefinition { container_definitions: vec![container], ..Default::default() });
+        for (cluster, shares) in [(managed::CLUSTER, 2_048), ("default", 2)] {
+            let assigned = AssignedTask { cluster: cluster.into(), ..Default::default() };
+            assert_eq!(shares_of_task(&TaskSpec::new(assigned, Arc::clone(&definition))), shares);
         }
     }
 

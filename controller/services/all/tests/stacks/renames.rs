@@ -75,7 +75,8 @@ fn rename(cloud: &mut Cloud, mut template: Value, logical_id: &str) -> Vec<Strin
     let status = deploy(cloud, "UpdateStack", &template);
     let after = inventory(&cloud.world.state);
     let mut faults = Vec::new();
-    if !matches!(&*status, "UPDATE_COMPLETE" | "UPDATE_ROLLBACK_COMPLETE") {
+    let must_fail = template["Resources"][&new_id]["Type"] == "AWS::ElasticLoadBalancingV2::Listener";
+    if status != "UPDATE_ROLLBACK_COMPLETE" && (must_fail || status != "UPDATE_COMPLETE") {
         faults.push(status);
     }
     for (kind, (count, bytes)) in before {
@@ -183,6 +184,9 @@ fn a_rollback_restores_what_the_renamed_resource_has_overwritten() {
     assert_eq!(deploy(cloud, "UpdateStack", &template), "UPDATE_ROLLBACK_COMPLETE");
     assert_eq!(roles_that_may(cloud, "GetObject"), ["A"]);
     assert_eq!(roles_that_may(cloud, "PutObject"), [""; 0]);
+    let events = cloud.events(&json!("app"));
+    let is_updated = |name| events.iter().any(|event| event.starts_with(&format!("{name} UPDATE")));
+    assert!(is_updated("Old") && !is_updated("C"), "{events:#?}");
 }
 
 #[test]
@@ -267,5 +271,23 @@ fn a_declaration_can_move_into_its_parent() {
         let ports: Vec<u64> =
             list(&rules["SecurityGroupRules"]).iter().filter_map(|rule| rule["FromPort"].as_u64()).collect();
         assert_eq!(ports, [80][..count]);
+    }
+}
+
+#[test]
+fn a_dropped_rule_is_deleted_although_another_group_has_the_same_rule_inline() {
+    let rule = json!({ "IpProtocol": "tcp", "FromPort": 80, "ToPort": 80, "CidrIp": "10.0.0.0/8" });
+    let group = json!({ "Type": "AWS::EC2::SecurityGroup", "Properties": { "GroupDescription": "web" } });
+    let mut after = json!({ "Group": group, "Other": group });
+    after["Other"]["Properties"]["SecurityGroupIngress"] = json!([rule]);
+    let mut before = after.clone();
+    before["Rule"] = json!({ "Type": "AWS::EC2::SecurityGroupIngress", "DependsOn": "Other", "Properties": rule });
+    before["Rule"]["Properties"]["GroupId"] = json!({ "Fn::GetAtt": ["Group", "GroupId"] });
+
+    let cloud = &mut Cloud::new();
+    for (operation, resources, count) in [("CreateStack", before, 2), ("UpdateStack", after, 1)] {
+        deploy(cloud, operation, &json!({ "Resources": resources }));
+        let rules = done(&mut cloud.world, "ec2:DescribeSecurityGroupRules", json!({}));
+        assert_eq!(list(&rules["SecurityGroupRules"]).iter().filter(|rule| rule["FromPort"] == 80).count(), count);
     }
 }

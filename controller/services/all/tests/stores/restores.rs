@@ -62,3 +62,14 @@ fn a_fifo_queue_goes_on_with_higher_numbers_and_in_order() {
     let received = done(world, "sqs:ReceiveMessage", json!({ "QueueUrl": "q.fifo", "MaxNumberOfMessages": 10 }));
     assert_eq!([text(&received, "/Messages/0/Body"), text(&received, "/Messages/1/Body")], ["a", "c"]);
 }
+
+#[test]
+fn the_index_skips_a_thousand_entries_for_each_millisecond_and_at_least_a_second() {
+    let (mut backup, _) = mapped("a", json!({}));
+    set_clock(&mut backup, HOUR_MS);
+    for (now, skipped) in [(0, 1_000_000), (HOUR_MS + 5_000, 5_000_000)] {
+        let mut state = backup.state.clone();
+        state.skip_lost_numbers(now).unwrap();
+        assert_eq!(state.applied_index() - backup.state.applied_index(), skipped);
+    }
+}

@@ -149,3 +149,21 @@ fn an_instance_refresh_keeps_waiting_for_protected_machines_after_downtime() {
         assert_eq!(described["InstanceRefreshes"][0]["Status"], status);
     }
 }
+
+#[test]
+fn each_of_a_hundred_streams_has_its_own_loss_and_a_further_one_replaces_the_oldest() {
+    let world = &mut crate::world();
+    done(world, "s3:CreateBucket", json!({ "Bucket": "archive" }));
+    let bucket = json!({ "RoleARN": "arn:aws:iam::123456789012:role/r", "BucketARN": "arn:aws:s3:::archive" });
+    for numbers in [0..1, 1..101] {
+        for name in numbers.map(|number| format!("d{number}")) {
+            let stream = json!({ "DeliveryStreamName": name, "ExtendedS3DestinationConfiguration": bucket });
+            done(world, "firehose:CreateDeliveryStream", stream);
+            done(world, "firehose:PutRecord", json!({ "DeliveryStreamName": name, "Record": { "Data": "AAAA" } }));
+        }
+        run_for(world, KEPT_MS);
+    }
+    let losses = problems(world, "loss");
+    assert_eq!(losses.len(), 100);
+    assert!(losses.iter().all(|loss| loss.message.contains("lost 1 record") && !loss.message.contains("/d0 ")));
+}

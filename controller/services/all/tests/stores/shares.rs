@@ -189,3 +189,17 @@ fn each_endpoint_leaves_half_of_the_reserve_to_the_next() {
     problem(world, "limit", "8 messages wait for the endpoint of first");
     assert_eq!(fill(world, "second"), 4);
 }
+
+#[test]
+fn a_table_is_no_fault_while_the_reserve_has_room_for_it() {
+    let world = &mut world(SCHEMA_FAIR_STORES);
+    let mut small = table(world, "small", 30 * MIB);
+    set(world, "", TableUsage { bytes: 256 * MIB, tokens: 0 });
+    assert!(!problem(world, "limit", "The table small").is_fault);
+
+    // A transaction may read a full table while it writes to another.
+    let mut large = table(world, "large", 190 * MIB);
+    large["tables"]["large"]["writes"] = json!([]);
+    small["tables"]["large"] = large["tables"]["large"].take();
+    ask_as_controller(world, "dynamodb:CommitItems", &small).unwrap();
+}
