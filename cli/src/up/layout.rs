@@ -11,6 +11,7 @@ use drydock_state::quotas::INSTANCES_A_CLUSTER_MAX;
 use serde::{Deserialize, Serialize};
 
 use super::atomic_file::replace;
+use super::free_ports::FreePorts;
 use crate::failure::Failure;
 
 /// The first controller's API; each further controller's is [`PORTS_A_CONTROLLER`] higher.
@@ -314,7 +315,8 @@ impl DataDir {
         let first = layout.controllers.first().map_or(0, |place| place.aws_port);
         // Nothing remembers this port: it may change.
         if first == 0 || wishes.aws_port.is_some_and(|wanted| wanted != first) {
-            let ports = aws_ports(wishes, layout.controllers.len(), &mut Vec::new())?;
+            let kept = layout.controllers.iter().flat_map(|place| [place.api_port, place.peer_port]);
+            let ports = aws_ports(wishes, layout.controllers.len(), &mut FreePorts::except(kept))?;
             layout.controllers.iter_mut().zip(ports).for_each(|(place, port)| place.aws_port = port);
             layout.has_no_port_twice()?;
         }
@@ -397,12 +399,12 @@ fn fresh(wishes: &Wishes) -> Result<Layout, Failure> {
     let listen = wishes.listen.unwrap_or(IpAddr::V4(Ipv4Addr::LOCALHOST));
     let first = wishes.api_port.unwrap_or(API_PORT_DEFAULT);
     let mut controllers = Vec::new();
-    // Free ports are held until all are found, so that none is found twice.
-    let mut held = Vec::new();
-    let aws = aws_ports(wishes, usize::from(count), &mut held)?;
+    let given = [wishes.api_port, wishes.aws_port].into_iter().flatten();
+    let mut free = FreePorts::except(given.flat_map(|port| port..=port.saturating_add(count * PORTS_A_CONTROLLER)));
+    let aws = aws_ports(wishes, usize::from(count), &mut free)?;
     for (number, aws_port) in (1..=count).zip(aws) {
         let (api_port, peer_port) = if first == 0 {
-            (free_port(&mut held)?, free_port(&mut held)?)
+            (free.take()?, free.take()?)
         } else {
             let port = (number - 1).checked_mul(PORTS_A_CONTROLLER).and_then(|offset| first.checked_add(offset));
             let api = port.filter(|port| *port < u16::MAX);
@@ -441,7 +443,7 @@ fn fresh(wishes: &Wishes) -> Result<Layout, Failure> {
 
 /// Ports for AWS's clients: where they look by themselves, unless the ports are to be others; free ones where the APIs have
 /// free ones, too.
-fn aws_ports(wishes: &Wishes, count: usize, held: &mut Vec<TcpListener>) -> Result<Vec<u16>, Failure> {
+fn aws_ports(wishes: &Wishes, count: usize, free: &mut FreePorts) -> Result<Vec<u16>, Failure> {
     let room = || Failure::Usage("--aws-port leaves no room for all controllers".to_owned());
     let first = match (wishes.aws_port, wishes.api_port) {
         (Some(port), _) => port,
@@ -453,18 +455,10 @@ fn aws_ports(wishes: &Wishes, count: usize, held: &mut Vec<TcpListener>) -> Resu
     let mut next = Some(first);
     for _ in 0..count {
         let port = next.ok_or_else(room)?;
-        ports.push(if first == 0 { free_port(held)? } else { port });
+        ports.push(if first == 0 { free.take()? } else { port });
         next = port.checked_add(PORTS_A_CONTROLLER);
     }
     Ok(ports)
-}
-
-fn free_port(held: &mut Vec<TcpListener>) -> Result<u16, Failure> {
-    let doing = || Failure::system("can't find a free port");
-    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).map_err(doing())?;
-    let port = listener.local_addr().map_err(doing())?.port();
-    held.push(listener);
-    Ok(port)
 }
 
 fn random_id() -> Result<u64, Failure> {

@@ -18,6 +18,7 @@ mod example_address;
 mod example_shop;
 mod exposure;
 pub mod forwarder;
+mod free_ports;
 pub(crate) mod holder;
 pub mod image;
 mod init;
