@@ -4,12 +4,11 @@
 use std::time::Duration;
 
 use clap::Args;
+use drydock_client::failure::Failure;
+use drydock_client::output;
+use drydock_client::runtime::stop_signal;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
-
-use crate::failure::Failure;
-use crate::output;
-use crate::processes::stop_signal;
 
 /// Bytes of a request or a response that are read; the rest is ignored.
 const REQUEST_BYTES_MAX: usize = 4_096;

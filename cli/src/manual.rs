@@ -2,8 +2,9 @@
 
 use std::path::Path;
 
+use drydock_client::failure::Failure;
+
 use crate::arguments;
-use crate::failure::Failure;
 
 /// Writes `drydock.1`, `drydock-service-create.1` and so on.
 ///

@@ -6,31 +6,30 @@ use std::future::Future;
 use std::io::Read as _;
 use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
-use std::pin::Pin;
 use std::time::Duration;
 
+use drydock_client::failure::Failure;
+use drydock_client::flags;
+use drydock_client::load::{Shape, load};
+use drydock_client::login::DATA_ROOT;
+use drydock_client::options::Options;
+use drydock_client::runtime::{on_one_thread, stop_signal};
+use drydock_commands::database::with_files_to_keep;
+use drydock_commands::join_lines;
+use drydock_commands::log_store::LogStore;
+use drydock_commands::token_flags::TokenFlags;
 use drydock_controller::RunError;
-use drydock_controller::config::{
-    AwsPort, Config as ControllerConfig, InitialController, LogStoreKind, check_address, check_public_name,
-};
+use drydock_controller::config::{AwsPort, Config as ControllerConfig, InitialController, LogStoreKind, check_address};
 use drydock_edge::config::{Config as EdgeConfig, Listen};
+use drydock_local::aws_flags::{AwsFlags, public_name};
+use drydock_local::up::Runtime;
 use drydock_node_agent::AgentError;
 use drydock_node_agent::config::{Config as AgentConfig, RuntimeChoice, ServesChoice};
 use drydock_tls::Role;
-use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::oneshot;
 use tracing_subscriber::EnvFilter;
 
-use crate::arguments::Options;
-use crate::aws_flags::AwsFlags;
-use crate::commands::database::with_files_to_keep;
-use crate::commands::flags;
-use crate::failure::Failure;
-use crate::load::{Shape, load};
-use crate::login::DATA_ROOT;
-use crate::token_flags::TokenFlags;
-use crate::up::Runtime;
-use crate::{huge_pages, join_lines};
+use crate::huge_pages;
 
 const API_PORT: u16 = 7_700;
 /// Threads of an agent: it mostly waits.
@@ -106,7 +105,7 @@ pub struct ControllerFlags {
     #[arg(long, value_enum)]
     log_store: Option<LogStore>,
     #[command(flatten)]
-    traces: crate::trace_flags::TraceFlags,
+    traces: drydock_local::trace_flags::TraceFlags,
     /// In a new cluster, shortens ECS's long waits to a twentieth, such as back-offs and the 40 s before a task counts as healthy.
     #[arg(long)]
     fast: bool,
@@ -119,24 +118,6 @@ pub struct ControllerFlags {
     /// Exits when stdin is closed, so that the process ends with its supervisor.
     #[arg(long, hide = true)]
     exit_with_parent: bool,
-}
-
-/// Stores of the raft log.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
-pub enum LogStore {
-    /// TiKV's raft-engine.
-    RaftEngine,
-    /// sled, which is slower.
-    Sled,
-}
-
-impl From<LogStore> for LogStoreKind {
-    fn from(store: LogStore) -> Self {
-        match store {
-            LogStore::RaftEngine => Self::RaftEngine,
-            LogStore::Sled => Self::Sled,
-        }
-    }
 }
 
 /// Roles of a machine.
@@ -289,32 +270,6 @@ impl Server {
     }
 }
 
-/// Carries out a future on a runtime of one thread.
-///
-/// # Errors
-/// The runtime can't start, or those of the future.
-pub fn on_one_thread<T>(future: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    // Without its type: or each way in which a runtime polls it has a copy of all commands.
-    let future: Pin<&mut dyn Future<Output = _>> = std::pin::pin!(future);
-    runtime.map_err(Failure::system("can't start the runtime"))?.block_on(future)
-}
-
-/// Completes at SIGTERM or SIGINT; never where signals can't be had.
-pub fn stop_signal() -> impl Future<Output = ()> + Send {
-    // Registered at the call, not at the first poll: a signal in between must not end the process as if unhandled.
-    let signals = (signal(SignalKind::terminate()), signal(SignalKind::interrupt()));
-    async move {
-        let (Ok(mut terminate), Ok(mut interrupt)) = signals else {
-            return std::future::pending().await;
-        };
-        tokio::select! {
-            _ = terminate.recv() => {}
-            _ = interrupt.recv() => {}
-        }
-    }
-}
-
 /// Runs a controller until it is stopped.
 ///
 /// # Errors
@@ -416,14 +371,6 @@ fn log_to_stderr() {
     let lines = tracing_subscriber::fmt().with_writer(std::io::stderr).with_ansi(false).with_env_filter(filter);
     // Set already: a test that runs several in one process.
     let _ = lines.try_init();
-}
-
-/// One of [`ControllerConfig::public_names`].
-///
-/// # Errors
-/// It is none.
-pub fn public_name(text: &str) -> Result<String, String> {
-    check_public_name(text).map(|()| text.to_owned()).map_err(|error| error.0)
 }
 
 fn initial(text: &str) -> Result<InitialController, String> {

@@ -6,6 +6,16 @@ use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
 use drydock_consensus::{Handle, RaftId, ReadError};
+use drydock_controller_hooks::host::caller::Caller;
+use drydock_controller_hooks::host::clock::Clock;
+use drydock_controller_hooks::host::errors::ApiError;
+use drydock_controller_hooks::host::invocations::Invocations;
+use drydock_controller_hooks::host::leadership::Leaderships;
+use drydock_controller_hooks::host::opaque::Opaque;
+use drydock_controller_hooks::host::settings::BootstrapSettings;
+use drydock_controller_hooks::host::vault::Vault;
+use drydock_controller_hooks::host::view::{Version, View};
+use drydock_controller_hooks::{Host, Services};
 use drydock_model::arn::Scope;
 use drydock_model::browsers::PublicNames;
 use drydock_state::Outcome;
@@ -14,35 +24,25 @@ use tokio::sync::oneshot;
 
 use crate::access::Access;
 use crate::access::audit::Audit;
-use crate::access::vault::Vault;
 use crate::blobs::Blobs;
-use crate::config::BootstrapSettings;
 use crate::control::edges::Edges;
 use crate::control::execs::Execs;
 use crate::control::findings::Checks;
 use crate::leader::Leader;
 use crate::limits::{LEADER_WAIT_MAX, READ_INDEX_WAIT_MAX, STALL_MIN};
 use crate::membership::identity::Seeds;
-use crate::membership::leadership::Leaderships;
 use crate::membership::members::Directory;
 use crate::membership::peer_watch;
 use crate::membership::peers::Links;
 use crate::metrics::Metrics;
-use crate::opaque::Opaque;
 use crate::ports::aws::PortCounters;
 use crate::ports::aws::registry::Uploads;
 use crate::ports::aws::session::tickets::Tickets;
-use crate::replica::clock::Clock;
 use crate::replica::disk::Disk;
 use crate::replica::events::EventRing;
 use crate::replica::machine::DirtyFeed;
-use crate::replica::view::{Version, View};
-use crate::requests::caller::Caller;
-use crate::requests::errors::ApiError;
-use crate::requests::invocations::Invocations;
 use crate::requests::propose::Admission;
 use crate::requests::standstill::Standstill;
-use crate::services::{Host, Services};
 
 /// One running controller.
 pub(crate) struct Core {

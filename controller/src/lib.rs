@@ -4,11 +4,10 @@
 //! - [`run()`] is all there is to call; the `drydock` command does.
 //! - `ports` are gRPC, the AWS wire and the dashboard.
 //! - `requests` is the path of a read or a write, to the leader and through the log.
-//! - `access` identifies and authorizes callers, seals secrets, and keeps the audit trail.
-//! - `services` has the impure part of each service beside ECS, behind one trait.
+//! - `access` identifies and authorizes callers, and keeps the audit trail.
+//! - The crate `drydock-controller-hooks` has the impure part of each service beside ECS, behind one trait.
 //! - `control` has Drydock's own operations.
 //! - `leader` is everything that only the leader does, as one object that owns its tasks.
-//! - `like_aws` lets mistakes fail as they would on AWS, if the cluster has that setting.
 //! - `membership` connects the controllers, and changes who they are.
 //! - `replica` puts the state behind consensus, and publishes immutable versions to readers.
 //! - `blobs` keeps the bytes that never enter the log, and `metrics` counts what happens.
@@ -22,21 +21,18 @@ pub mod config;
 mod control;
 mod core;
 mod leader;
-mod like_aws;
 pub mod limits;
 mod membership;
 mod metrics;
-mod opaque;
 mod ports;
 mod replica;
 mod requests;
 mod run;
-mod services;
 
 pub use config::Config;
 pub use control::explain;
+pub use drydock_controller_hooks::host::clock::Clocks;
+pub use drydock_controller_hooks::host::errors::{EXCEPTION_KEY, RETRY_KEY};
 pub use membership::recovery;
-pub use replica::clock::Clocks;
-pub use requests::errors::{EXCEPTION_KEY, RETRY_KEY};
 pub use run::error::RunError;
 pub use run::{Listeners, run, run_on, runtime};

@@ -18,7 +18,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail};
-use drydock_cli::login::Login;
+use drydock_client::login::Login;
 use drydock_tests::cluster::{Cluster, Options};
 use drydock_tests::etcd::{self, Etcd};
 use drydock_tests::load::{self, Measured};

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use anyhow::Result;
-use drydock_cli::login::Login;
+use drydock_client::login::Login;
 use drydock_proto::Encoded;
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Request, Status};

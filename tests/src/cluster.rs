@@ -6,7 +6,8 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, ensure};
-use drydock_cli::login::{self, Login};
+use drydock_client::login;
+use drydock_client::login::Login;
 use drydock_proto::ecs;
 use serde_json::{Value, json};
 use tempfile::TempDir;

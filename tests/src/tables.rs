@@ -1,7 +1,7 @@
 //! The operations of tables over gRPC, with all rights in open and closed clusters.
 
 use anyhow::{Context as _, Result};
-use drydock_cli::login::Login;
+use drydock_client::login::Login;
 use drydock_kit::proto::recorded::{Answer, ReadResourceRequest, WriteResourceRequest};
 use drydock_proto::Operation as _;
 use prost::Message as _;

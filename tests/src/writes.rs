@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
-use drydock_cli::login::Login;
+use drydock_client::login::Login;
 use drydock_proto::ecs::ecs_client::EcsClient;
 use drydock_proto::ecs::{CreateClusterRequest, Tag, TagResourceRequest};
 use tonic::transport::{Channel, Endpoint};

@@ -4,6 +4,16 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use drydock_client::client::{Client, Kind};
+use drydock_client::failure::Failure;
+use drydock_client::load::account::{Change, Exists, Resource};
+use drydock_client::load::request::SERVICE;
+use drydock_client::load::{Loaded, Source, account, load};
+use drydock_client::options::{CLUSTER_DEFAULT, Options};
+use drydock_client::output::words::name_of;
+use drydock_client::output::{Format, document, print};
+use drydock_client::pages;
+use drydock_commands::gateway;
 use drydock_kit::proto::recorded::ReadResourceRequest;
 use drydock_model::capacity::{FARGATE, FARGATE_SPOT};
 use drydock_model::functions::{Function, function};
@@ -19,15 +29,6 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::{Arguments, plan};
-use crate::arguments::{CLUSTER_DEFAULT, Options};
-use crate::client::{Client, Kind};
-use crate::commands::{gateway, pages};
-use crate::failure::Failure;
-use crate::load::account::{self, Change, Exists, Resource};
-use crate::load::request::SERVICE;
-use crate::load::{Loaded, Source, load};
-use crate::output::words::name_of;
-use crate::output::{Format, document, print};
 
 /// The tag of a cluster that was created because a file names it.
 const STAND_IN: &str = "drydock:stand-in";
@@ -50,7 +51,7 @@ struct Adapted {
 /// # Errors
 /// The file is wrong, or the cluster doesn't answer.
 pub(super) async fn run(arguments: &Arguments) -> Result<(), Failure> {
-    let options = Box::pin(crate::projects::direct(&Options::of_environment())).await?;
+    let options = Box::pin(drydock_local::projects::direct(&Options::of_environment())).await?;
     let client = Client::of(&options)?;
     let mut target = Target { client, cluster: Cluster::default(), has_s3_folder: arguments.has_s3_folder };
     let adapted = match (&arguments.task_definition[..], &arguments.service[..]) {

@@ -4,22 +4,22 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use bollard::Docker;
+use drydock_client::client::Client;
+use drydock_client::context::Context;
+use drydock_client::failure::Failure;
+use drydock_client::output::Screen;
+use drydock_local::aws_flags::AwsFlags;
+use drydock_local::up;
+use drydock_local::up::capacity::Capacity;
+use drydock_local::up::children::Children;
+use drydock_local::up::console::Console;
+use drydock_local::up::forwarder::Forwarder;
+use drydock_local::up::layout::{DataDir, Wishes};
+use drydock_local::up::supervise::Notice;
+use drydock_local::up::{Runtime, clean, ready, vpc};
 use drydock_node_agent::{AgentError, leftovers};
 use tempfile::TempDir;
 use tokio::sync::mpsc;
-
-use crate::aws_flags::AwsFlags;
-use crate::client::Client;
-use crate::commands::Context;
-use crate::failure::Failure;
-use crate::output::Screen;
-use crate::up::capacity::Capacity;
-use crate::up::children::Children;
-use crate::up::console::Console;
-use crate::up::forwarder::Forwarder;
-use crate::up::layout::{DataDir, Wishes};
-use crate::up::supervise::Notice;
-use crate::up::{self, Runtime, clean, ready, vpc};
 
 /// One is enough for a cluster that nobody keeps, and starts first.
 const CONTROLLERS: u16 = 1;

@@ -2,6 +2,14 @@
 
 use std::time::{Duration, Instant};
 
+use drydock_client::client::{Kind, client_token};
+use drydock_client::context::Context;
+use drydock_client::failure::Failure;
+use drydock_client::output::live::Progress;
+use drydock_client::output::reminder::Reminder;
+use drydock_commands::service::Wait;
+use drydock_commands::{explain, task_definition, wait};
+use drydock_local::up::console::Console;
 use drydock_proto::control::TaskFailure;
 use drydock_proto::ecs::{
     LoadBalancer, LoadBalancerList, RegisterTaskDefinitionRequest, Service, Task, UpdateServiceRequest,
@@ -13,13 +21,6 @@ use futures_util::stream::FuturesUnordered;
 use super::plan::{Plan, Planned};
 use super::report::Report;
 use super::target_group;
-use crate::client::{Kind, client_token};
-use crate::commands::service::Wait;
-use crate::commands::{Context, explain, task_definition, wait};
-use crate::failure::Failure;
-use crate::output::live::Progress;
-use crate::output::reminder::Reminder;
-use crate::up::console::Console;
 
 /// Seconds in which a task that has started must begin to answer as expected, unless the service's file says otherwise.
 const GRACE_S: i32 = 30;

@@ -1,9 +1,9 @@
 //! Keeps GitHub's runner from obeying what containers print. It takes a line with `::error::` or `##[…]` for a workflow command,
 //! and a run's output has the containers' reasons and log lines. Writes to stdout.
 
-use crate::client::client_token;
-use crate::failure::Failure;
-use crate::output::print;
+use drydock_client::client::client_token;
+use drydock_client::failure::Failure;
+use drydock_client::output::print;
 
 /// Is `true` in every step of GitHub Actions.
 const RUNNER_VARIABLE: &str = "GITHUB_ACTIONS";

@@ -6,7 +6,7 @@ pub mod cluster;
 pub mod deploy;
 pub mod expected;
 mod github;
-pub mod junit;
+pub mod junit_report;
 pub mod plan;
 pub mod report;
 pub mod summary;
@@ -17,18 +17,18 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use clap::Args;
+use cluster::Cluster;
+use drydock_client::client::Kind;
+use drydock_client::context::Context;
+use drydock_client::failure::{EXIT_INTERRUPTED, Failure};
+use drydock_client::flags;
+use drydock_client::output::Screen;
+use drydock_client::runtime::stop_signal;
+use drydock_commands::check::Gate;
+use drydock_local::up::Runtime;
+use drydock_local::up::console::Console;
 use drydock_proto::control::CheckRequest;
 use drydock_words::findings::{self, Detail};
-
-use crate::client::Kind;
-use crate::commands::check::Gate;
-use crate::commands::{Context, flags};
-use crate::failure::{EXIT_INTERRUPTED, Failure};
-use crate::output::Screen;
-use crate::processes::stop_signal;
-use crate::up::Runtime;
-use crate::up::console::Console;
-use cluster::Cluster;
 use expected::Expected;
 use github::CommandsStopped;
 use plan::Plan;
@@ -184,7 +184,7 @@ fn tell(arguments: &Arguments, report: &Report, console: &Console) -> Result<(),
     console.line(&report.verdict());
     let writing = |file: &Path| Failure::system(format!("can't write {}", file.display()));
     if let Some(file) = &arguments.junit {
-        std::fs::write(file, junit::document(report)).map_err(writing(file))?;
+        std::fs::write(file, junit_report::document(report)).map_err(writing(file))?;
     }
     let of_job = || std::env::var_os(SUMMARY_VARIABLE).filter(|file| !file.is_empty()).map(PathBuf::from);
     if let Some(file) = arguments.summary.clone().or_else(of_job) {

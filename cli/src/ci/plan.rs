@@ -3,6 +3,12 @@
 
 use std::path::Path;
 
+use drydock_client::failure::Failure;
+use drydock_client::load::account::{Change, Resource};
+use drydock_client::load::request::{SERVICE, TASK_DEFINITION};
+use drydock_client::load::{LoadError, Loaded, Source, account, load};
+use drydock_client::output::words::name_of;
+use drydock_client::service_flags::CreateFlags;
 use drydock_model::requests::services as rules;
 use drydock_proto::ecs::{
     ContainerDefinition, CpuArchitecture, CreateServiceRequest, DeploymentCircuitBreaker, DeploymentConfiguration,
@@ -12,12 +18,6 @@ use drydock_proto::ecs::{
 
 use super::Arguments;
 use super::expected::Expected;
-use crate::commands::service_flags::CreateFlags;
-use crate::failure::Failure;
-use crate::load::account::{self, Change, Resource};
-use crate::load::request::{SERVICE, TASK_DEFINITION};
-use crate::load::{LoadError, Loaded, Source, load};
-use crate::output::words::name_of;
 
 /// ECS's quota of target groups a service: each answer that is expected has one.
 const ANSWERS_A_SERVICE_MAX: usize = 5;

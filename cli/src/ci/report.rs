@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use crate::failure::Failure;
+use drydock_client::failure::Failure;
 
 /// Where the commands begin that would help if the cluster were still there.
 const TO_TYPE: &str = "\nTry:\n";

@@ -1,6 +1,11 @@
 //! Each answer that is expected is the health check of a target group: the agents ask every task for it, also simulated ones, and a
 //! deployment waits for it as it would behind a load balancer.
 
+use drydock_client::balancers;
+use drydock_client::client::Kind;
+use drydock_client::context::Context;
+use drydock_client::failure::Failure;
+use drydock_client::load::account::refresh_empty_lists;
 use drydock_proto::ecs::{LoadBalancer, RegisterTaskDefinitionRequest};
 use drydock_proto::elasticloadbalancingv2::{
     CreateListenerInput, CreateLoadBalancerInput, CreateTargetGroupInput, DescribeTargetHealthInput, Matcher,
@@ -8,10 +13,6 @@ use drydock_proto::elasticloadbalancingv2::{
 };
 
 use super::expected::Expected;
-use crate::client::Kind;
-use crate::commands::{Context, balancers};
-use crate::failure::Failure;
-use crate::load::account::refresh_empty_lists;
 
 /// Port of the listener, which nobody asks: a group is checked only where something leads to it.
 const LISTENER_PORT: i32 = 80;

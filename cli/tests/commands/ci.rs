@@ -3,7 +3,7 @@
 
 use std::path::Path;
 
-use drydock_cli::load::account::{Resource, adapt_definition, adapt_service};
+use drydock_client::load::account::{Resource, adapt_definition, adapt_service};
 use drydock_model::requests::services::create_service;
 use drydock_model::task_definition::validate_registration;
 use drydock_proto::ecs::{CreateServiceRequest, RegisterTaskDefinitionRequest};

@@ -322,7 +322,7 @@ fn the_guides_policy_allows_exactly_the_calls() {
         let names = text.split(['"', ':']).filter(|name| name.bytes().all(|byte| byte.is_ascii_alphabetic()));
         names.filter(|name| name.starts_with("Describe") || name.starts_with("List")).collect()
     };
-    let calls = operations(include_str!("../../src/simulate/origin/calls.rs"));
+    let calls = operations(include_str!("../../rehearsal/src/origin/calls.rs"));
     assert!(calls.contains("DescribeServices"));
     assert_eq!(operations(include_str!("../../../docs/guides/from-aws.md")), calls);
 }

@@ -1,8 +1,8 @@
 //! What the loader makes of files, good and bad: one table of texts, with what a person gets to read.
 
 mod pasted;
-use drydock_cli::load::request::{SERVICE, TASK_DEFINITION, from_text, load};
-use drydock_cli::load::{FILE_BYTES_MAX, Shape};
+use drydock_client::load::request::{SERVICE, TASK_DEFINITION, from_text, load};
+use drydock_client::load::{FILE_BYTES_MAX, Shape};
 use drydock_model::task_definition::validate_registration;
 use drydock_proto::ecs::{
     ContainerDefinition, CreateServiceRequest, KeyValuePair, PortMapping, RegisterTaskDefinitionRequest,

@@ -1,11 +1,13 @@
 //! What a terminal of 80 columns shows of a cluster with names of 40 characters and 40 tasks: pictures as text, which anybody can
 //! look at. No line may be longer than the terminal, nor shortened in its first half.
 
-use drydock_cli::commands::ps::rows::Row;
-use drydock_cli::commands::service_description::{Beside, description};
-use drydock_cli::commands::status::ClusterOverview;
-use drydock_cli::commands::{service, status_overview, task, wait};
-use drydock_cli::output::{Room, words};
+use std::time::Duration;
+
+use drydock_client::output::{Room, words};
+use drydock_commands::ps::rows::Row;
+use drydock_commands::service_description::{Beside, description};
+use drydock_commands::status::ClusterOverview;
+use drydock_commands::{service, status_overview, task, wait};
 use drydock_proto::control::event::Detail;
 use drydock_proto::control::{DeploymentStateChange, Event, ExplainServiceResponse, ServiceAction, StatusResponse};
 use drydock_proto::ecs::{Cluster, ContainerInstance, Service, Task, TaskStopCode};
@@ -15,7 +17,6 @@ use drydock_words::fit::wrapped;
 use drydock_words::service::wait_lines;
 use expect_test::{Expect, expect};
 use serde_json::{Value, json};
-use std::time::Duration;
 
 const COLUMNS: usize = 80;
 const NAME: &str = "bookshop-production-frontend-eu-central-1";

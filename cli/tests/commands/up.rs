@@ -9,9 +9,10 @@ use std::process::{Child, Stdio};
 use std::sync::mpsc::{Receiver, channel};
 use std::time::{Duration, Instant};
 
-use crate::fake::{Ran, command};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
+
+use crate::fake::{Ran, command};
 
 /// Time for anything to happen. Far more than it takes: other tests run beside these.
 const PATIENCE: Duration = Duration::from_secs(90);
@@ -507,7 +508,7 @@ fn a_deployment_survives_the_loss_of_its_leader() {
 fn containers(ids: &[String]) -> Option<Vec<String>> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     runtime.block_on(async {
-        let docker = drydock_cli::up::image::engine().await.ok()?;
+        let docker = drydock_node_agent::runtime::docker::user::engine().await.ok()?;
         let options = bollard::query_parameters::ListContainersOptionsBuilder::default().all(true).build();
         let all = docker.list_containers(Some(options)).await.unwrap();
         let names = all.into_iter().flat_map(|container| container.names.unwrap_or_default());
@@ -527,14 +528,8 @@ fn get(address: &str) -> std::io::Result<String> {
 
 /// Whether a registry can be reached or not: three containers answer, and none is left afterwards.
 #[test]
+#[ignore = "needs docker"]
 fn the_example_runs_on_docker_and_leaves_no_container() {
-    if containers(&[]).is_none() {
-        let _ = writeln!(
-            std::io::stderr(),
-            "the_example_runs_on_docker_and_leaves_no_container is skipped: no Docker engine is reachable"
-        );
-        return;
-    }
     let (_keep, folder) = folder();
     let mut up = Up::start_with("docker", &folder, &["--api-port", "0", "--example", "web"]);
     up.says("Ctrl-C stops everything");

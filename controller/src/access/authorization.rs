@@ -6,6 +6,7 @@ use std::sync::LazyLock;
 use drydock_access::permissions::{self, Permission};
 use drydock_access::roles::{self, is_among};
 use drydock_access::{agents, denied};
+use drydock_controller_hooks::host::caller::{Caller, Rights};
 use drydock_model::error::AwsError;
 use drydock_proto::control::Origin;
 use drydock_requests::Request;
@@ -13,7 +14,6 @@ use drydock_requests::Request;
 use super::{automation, task_roles};
 use crate::core::Core;
 use crate::limits::AUDIT_TEXT_CHARS_MAX;
-use crate::requests::caller::{Caller, Rights};
 
 /// Like CloudTrail, the audit trail leaves out the traffic of applications.
 const DATA_EVENTS: &[&str] = &[
@@ -75,7 +75,7 @@ impl Core {
             Err(error) if caller.rights != Rights::All => return Err(AwsError::client(error.to_string())),
             fields => fields.unwrap_or_default(),
         };
-        let on_items = crate::services::dynamodb::permissions(&caller.scope, request.name(), &fields);
+        let on_items = drydock_controller_hooks::dynamodb::permissions(&caller.scope, request.name(), &fields);
         if !on_items.is_empty() {
             return on_items.iter().try_for_each(|permission| self.authorize(&mut caller.clone(), permission));
         }

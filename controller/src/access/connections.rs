@@ -7,6 +7,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::task::{Context, Poll, ready};
 
 use drydock_access::{MemberRow, users};
+use drydock_controller_hooks::host::caller::Caller;
 use drydock_tls::{Name, PROCESS, Role, Stream};
 use futures_util::future::{BoxFuture, Fuse, FusedFuture as _};
 use futures_util::{FutureExt as _, StreamExt as _};
@@ -17,7 +18,6 @@ use tonic::transport::server::{Connected, TcpConnectInfo};
 use super::login::Login;
 use crate::core::Core;
 use crate::limits::{ACCESS_CHECK_EVERY, GATHERED_WRITES_MIN};
-use crate::requests::caller::Caller;
 
 /// The other end of a connection.
 #[derive(Debug)]

@@ -1,10 +1,10 @@
 //! The access of a caller whose request lasts: a session of ECS Exec, or a long poll on the AWS port.
 
 use drydock_access::{members, users};
+use drydock_controller_hooks::host::caller::{Caller, Rights};
 
 use crate::core::Core;
 use crate::limits::ACCESS_CHECK_EVERY;
-use crate::requests::caller::{Caller, Rights};
 
 /// The grounds on which a caller was admitted.
 #[derive(Debug, Clone, PartialEq)]
@@ -41,7 +41,7 @@ impl Grant {
     pub(crate) async fn ended(&self, core: &Core) {
         core.access.enabled.cancelled().await;
         while self.holds(core).await {
-            crate::replica::rounds::pause(ACCESS_CHECK_EVERY).await;
+            drydock_controller_hooks::host::rounds::pause(ACCESS_CHECK_EVERY).await;
         }
     }
 }

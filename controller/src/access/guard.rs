@@ -10,6 +10,8 @@ use std::task::{Context, Poll};
 use drydock_access::MemberRow;
 use drydock_access::permissions::Permission;
 use drydock_access::roles::Audience;
+use drydock_controller_hooks::host::caller::{Caller, Rights};
+use drydock_controller_hooks::host::errors::ApiError;
 use drydock_tls::{Name, Role};
 use futures_util::future::{BoxFuture, Either};
 use http::request::Parts;
@@ -20,8 +22,6 @@ use tower::{Service, ServiceExt as _};
 
 use super::connections::Remote;
 use crate::core::Core;
-use crate::requests::caller::{Caller, Rights};
-use crate::requests::errors::ApiError;
 
 const NO_CREDENTIALS: &str = "this cluster requires credentials: users set DRYDOCK_CREDENTIALS to the file from `drydock user create`, and \
                               machines join with a token from `drydock token create`";

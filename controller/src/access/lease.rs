@@ -8,6 +8,7 @@ use std::convert::Infallible;
 use std::time::Duration;
 
 use drydock_access::Trust;
+use drydock_controller_hooks::host::errors::ApiError;
 use drydock_state::Millis;
 use drydock_tls::PROCESS;
 use tokio::sync::{Notify, watch};
@@ -15,7 +16,6 @@ use tokio::time::Instant;
 
 use crate::core::Core;
 use crate::limits::{ACCESS_CHECK_EVERY, ACCESS_LEASE, ACCESS_LEASE_WAIT_MAX, LEADER_RETRY};
-use crate::requests::errors::ApiError;
 
 /// How often a starting controller asks peers that don't respond. Then it assumes that its cluster is still open.
 const START_INQUIRIES_MAX: usize = 3;
@@ -144,7 +144,7 @@ impl Core {
             }
             standing.send_replace(Standing::Confirmed(asked_at));
             tokio::select! {
-                () = crate::replica::rounds::pause(ACCESS_CHECK_EVERY) => {}
+                () = drydock_controller_hooks::host::rounds::pause(ACCESS_CHECK_EVERY) => {}
                 () = demand.notified() => {}
             }
         }

@@ -3,9 +3,8 @@
 
 use ctutils::CtEq as _;
 use drydock_access::users;
-
-use crate::replica::view::Version;
-use crate::requests::caller::{Caller, Rights};
+use drydock_controller_hooks::host::caller::{Caller, Rights};
+use drydock_controller_hooks::host::view::Version;
 
 /// An access key whose secret was verified.
 pub(super) struct Login {

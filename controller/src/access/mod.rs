@@ -12,7 +12,6 @@ mod lease;
 mod login;
 pub(crate) mod own_certificate;
 pub(crate) mod task_roles;
-pub(crate) mod vault;
 
 use std::sync::OnceLock;
 use std::sync::atomic::AtomicBool;
@@ -20,6 +19,8 @@ use std::time::Duration;
 
 use ctutils::CtEq as _;
 use drydock_access::{AccessChange, Change, Trust, users};
+use drydock_controller_hooks::host::caller::Caller;
+use drydock_controller_hooks::host::errors::ApiError;
 use drydock_model::error::{AwsError, ExceptionName};
 use drydock_proto::control::{EnrolResponse, User};
 use drydock_state::Outcome;
@@ -35,8 +36,6 @@ use crate::config::Config;
 use crate::core::Core;
 use crate::limits::{CERTIFICATE_BACKDATING, DENIAL_WRITES_MAX, OWN_WRITE_WAIT_MAX};
 use crate::membership::peers::hex;
-use crate::requests::caller::Caller;
-use crate::requests::errors::ApiError;
 
 /// The place for which the seed is sealed.
 const PLACE: &str = "members authority";

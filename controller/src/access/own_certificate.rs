@@ -7,6 +7,8 @@ use std::path::Path;
 use std::sync::Arc;
 
 use drydock_access::{Change, Trust};
+use drydock_controller_hooks::host::caller::Caller;
+use drydock_controller_hooks::host::errors::ApiError;
 use drydock_model::text_file;
 use drydock_proto::ecs::CreateClusterRequest;
 use drydock_tls::{Enrolment, Name, PROCESS, Role, write_private};
@@ -15,8 +17,6 @@ use super::internal;
 use crate::config::{Config, make_secrets_key};
 use crate::core::Core;
 use crate::limits::{ACCESS_CHECK_EVERY, LEADER_RETRY};
-use crate::requests::caller::Caller;
-use crate::requests::errors::ApiError;
 
 /// The key for secrets in the data folder, unless the configuration names a file.
 const SECRETS_KEY: &str = "secrets.key";
@@ -102,7 +102,7 @@ pub(crate) async fn keep(core: &Arc<Core>, config: &Config) -> Infallible {
                 std::sync::atomic::Ordering::Relaxed,
             );
         }
-        crate::replica::rounds::pause(ACCESS_CHECK_EVERY).await;
+        drydock_controller_hooks::host::rounds::pause(ACCESS_CHECK_EVERY).await;
     }
 }
 

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use drydock_access::permissions::Permission;
 use drydock_access::{Change, Denial, Trust, agents, denials, members};
 use drydock_check::Account;
+use drydock_controller_hooks::host::caller::{Caller, Rights};
 use drydock_iam::{Context, Decision, Policy, Principal, Request, RolePolicies};
 use drydock_kit::Query;
 use drydock_model::arn::{Scope, short_name};
@@ -16,7 +17,6 @@ use serde_json::Value;
 
 use crate::core::Core;
 use crate::limits::{AUDIT_TEXT_CHARS_MAX, MISSING_PERMISSIONS_SHOWN_MAX};
-use crate::requests::caller::{Caller, Rights};
 
 /// A permission that is still being missed is recorded again after this time.
 const DENIAL_RENEWAL_MS: u64 = 3_600_000;

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use drydock_consensus::RaftId;
 use drydock_consensus::membership::MemberChange;
+use drydock_controller_hooks::host::errors::ApiError;
 use drydock_leader::copies::Missing;
 use drydock_proto::raft::ListMissingRequest;
 use drydock_proto::raft::blobs_client::BlobsClient;
@@ -20,7 +21,6 @@ use crate::core::Core;
 use crate::limits::{BLOB_AUDIT_MAX, BLOB_AUDIT_PAUSE_MIN, BLOB_FETCHES_MAX, BLOBS_LATE};
 use crate::membership::members::{MemberInfo, Members};
 use crate::membership::peers::hex;
-use crate::requests::errors::ApiError;
 
 /// The blobs that this controller lacks, once it has applied an entry of the log. `None` if it doesn't get that far in time.
 pub(super) async fn missing_here(core: &Core, min_index: u64) -> Option<BTreeSet<String>> {

@@ -6,13 +6,13 @@ use std::path::Path;
 use std::sync::Arc;
 
 use drydock_consensus::snapshot::archive::Unpacking;
+use drydock_controller_hooks::host::blobs::BlobError;
 use drydock_proto::control::BackupBlobPart;
 use futures_util::stream::{self, BoxStream, StreamExt as _, TryStreamExt as _};
 use prost::Message as _;
 use sha2::{Digest as _, Sha256};
 use tokio::sync::OwnedRwLockReadGuard;
 
-use super::BlobError;
 use super::folder::{Folder, Incoming, digest_of};
 use crate::core::Core;
 use crate::membership::recovery::RecoveryError;

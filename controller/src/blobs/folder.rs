@@ -12,13 +12,13 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime};
 
 use bytes::{Bytes, BytesMut};
+use drydock_controller_hooks::host::blobs::BlobError;
 use drydock_kit::blobs::{BLOB_BYTES_MAX, Blob};
 use drydock_kit::hex;
 use rustix::io::Errno;
 use sha2::{Digest as _, Sha256};
 use tokio::sync::Notify;
 
-use super::BlobError;
 use super::sums::{Summing, Sums};
 use crate::limits::{BLOB_ALWAYS_VERIFIED_BYTES_MAX, BLOB_PART_BYTES, BLOB_ROOM_BYTES_MIN};
 

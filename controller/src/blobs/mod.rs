@@ -19,34 +19,14 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, Weak};
 
 use bytes::Bytes;
-use drydock_consensus::RaftId;
-use drydock_kit::blobs::{BLOB_BYTES_MAX, Blob};
+use drydock_controller_hooks::host::blobs::{BlobError, Kept};
+use drydock_kit::blobs::Blob;
 use folder::{Folder, Incoming};
 use futures_util::{Stream, StreamExt as _, TryStreamExt as _, stream};
 use tokio::sync::RwLock;
 
 use crate::core::Core;
 use crate::limits::{BLOB_PART_BYTES, BLOB_ROOM_BYTES_MIN};
-
-/// Why bytes aren't kept, or can't be had.
-#[derive(Debug, thiserror::Error)]
-pub(crate) enum BlobError {
-    #[error("An object or a layer can have at most {BLOB_BYTES_MAX} bytes here.")]
-    TooLarge,
-    #[error("The controller's disk has no room for it.")]
-    Full,
-    /// They aren't those that were announced.
-    #[error("The bytes have the digest {0}.")]
-    Other(String),
-    #[error("The controller's disk fails: {0}")]
-    Disk(#[from] io::Error),
-    #[error("This controller's copy of the blob {0} was damaged; retry.")]
-    Damaged(String),
-    #[error("No controller that can be reached has the blob {0}.")]
-    Nowhere(String),
-    #[error("A majority of the controllers must keep the bytes, and too few did: {0}")]
-    TooFew(String),
-}
 
 /// Those of one controller.
 #[derive(Debug)]
@@ -60,13 +40,6 @@ pub(crate) struct Blobs {
     is_in_use: AtomicBool,
     /// Backups share this lock. No garbage is removed while they run.
     garbage: Arc<RwLock<()>>,
-}
-
-/// A blob that a majority of the controllers has stored.
-#[derive(Debug)]
-pub(crate) struct Kept {
-    pub(crate) blob: Blob,
-    holders: BTreeSet<RaftId>,
 }
 
 /// The disk may block, and digests take their time: not on a worker of the runtime.

@@ -6,6 +6,7 @@ use std::sync::{Arc, PoisonError};
 
 use bytes::Bytes;
 use drydock_consensus::RaftId;
+use drydock_controller_hooks::host::blobs::{BlobError, Kept};
 use drydock_leader::copies;
 use drydock_proto::raft::blobs_client::BlobsClient;
 use drydock_proto::raft::blobs_server::Blobs;
@@ -16,7 +17,7 @@ use tonic::transport::Channel;
 use tonic::{Code, Request, Response, Status, Streaming};
 
 use super::folder::Incoming;
-use super::{BlobError, Kept, audit, blocking};
+use super::{audit, blocking};
 use crate::core::Core;
 use crate::limits::{BLOB_DIGESTS_PER_MESSAGE, BLOB_KEEP_MAX, BLOB_PART_MAX, BLOB_TRIES_MAX, PEER_REDIAL_MAX};
 use crate::membership::members::Members;

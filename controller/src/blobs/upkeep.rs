@@ -7,15 +7,16 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use drydock_consensus::RaftId;
+use drydock_controller_hooks::host::blobs::BlobError;
+use drydock_controller_hooks::host::view::Version;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use tokio::time::Instant;
 
-use super::{BlobError, peers};
+use super::peers;
 use crate::core::Core;
 use crate::limits::{
     BLOB_AUDIT_PAUSE_MIN, BLOB_FETCHES_MAX, BLOB_GRACE, BLOB_SCRUB_PAUSE, BLOB_SCRUB_REST, BLOBS_LATE, BLOBS_LOOK,
 };
-use crate::replica::view::Version;
 
 /// Never ends.
 pub(crate) async fn run(core: &Arc<Core>) -> Infallible {

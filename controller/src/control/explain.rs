@@ -6,11 +6,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use drydock_access::denials;
+use drydock_controller_hooks::cloudwatch::CloudWatch;
+use drydock_controller_hooks::host::view::Version;
 use drydock_model::arn::Scope;
-use drydock_model::ebs;
 use drydock_model::error::AwsError;
 use drydock_model::ids::deployment_id;
-use drydock_model::requests;
+use drydock_model::{ebs, requests};
 use drydock_proto::Operation as _;
 use drydock_proto::control::{self, TaskWaitKind, WaitKind};
 use drydock_proto::ecs::{self, LaunchType};
@@ -24,8 +25,6 @@ use prost::Message as _;
 
 use crate::access::task_roles;
 use crate::control::findings::Examination;
-use crate::replica::view::Version;
-use crate::services::cloudwatch::CloudWatch;
 
 /// Why an instance takes no task behind a load balancer. ECS has no word for it, and its event speaks of a constraint.
 const OLD_AGENT: &str = "AGENT_VERSION";

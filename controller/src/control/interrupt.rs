@@ -1,6 +1,10 @@
 //! A Spot interruption that is triggered by hand: carried out by the leader, as AWS would do it (rule 2.4).
 
 use drydock_consensus::Role;
+use drydock_controller_hooks::host::answers::unexpected;
+use drydock_controller_hooks::host::caller::Caller;
+use drydock_controller_hooks::host::errors::ApiError;
+use drydock_controller_hooks::host::leadership::Leadership;
 use drydock_model::arn::{Scope, is_region_name};
 use drydock_proto::{control, ecs};
 use drydock_state::command::InterruptTask;
@@ -8,10 +12,6 @@ use drydock_state::query::Query;
 use drydock_state::{Command, Outcome};
 
 use crate::core::Core;
-use crate::membership::leadership::Leadership;
-use crate::requests::caller::Caller;
-use crate::requests::errors::ApiError;
-use crate::requests::write::unexpected;
 
 /// Who interrupts, for the record of the log.
 const CALLER: &str = "spot";

@@ -4,6 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use drydock_consensus::Role;
+use drydock_controller_hooks::host::answers::unexpected;
+use drydock_controller_hooks::host::errors::ApiError;
+use drydock_controller_hooks::host::leadership::Leadership;
 use drydock_model::cidr::{Cidr, NotACidr};
 use drydock_model::error::AwsError;
 use drydock_model::security_group::{ALL_PORTS, Ingress, Source};
@@ -12,9 +15,6 @@ use drydock_state::row::{Names, Subnet};
 use drydock_state::{Command, Outcome, State};
 
 use crate::core::Core;
-use crate::membership::leadership::Leadership;
-use crate::requests::errors::ApiError;
-use crate::requests::write::unexpected;
 
 /// Who describes them, for the record of the log.
 const CALLER: &str = "names";

@@ -6,6 +6,9 @@ use drydock_access::local_projects;
 use drydock_access::outside::Policies;
 use drydock_check::network::outside::mentions;
 use drydock_check::{Account, Unreadable};
+use drydock_controller_hooks::host::caller::Caller;
+use drydock_controller_hooks::host::errors::ApiError;
+use drydock_controller_hooks::{holds, lambda, outbox};
 use drydock_kit::Query;
 use drydock_proto::agent::observation::Fact;
 use drydock_proto::control::{
@@ -15,9 +18,6 @@ use prost::Message as _;
 
 use super::findings::Examination;
 use crate::core::Core;
-use crate::requests::caller::Caller;
-use crate::requests::errors::ApiError;
-use crate::services::{holds, lambda, outbox};
 
 /// The items of each list in a response. Further items are left out.
 const ITEMS_MAX: usize = 200;

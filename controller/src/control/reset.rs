@@ -2,12 +2,12 @@
 //! whether it is allowed is the business of the port that is asked.
 
 use drydock_consensus::Role;
+use drydock_controller_hooks::host::answers::unexpected;
+use drydock_controller_hooks::host::errors::ApiError;
+use drydock_controller_hooks::host::leadership::Leadership;
 use drydock_state::{Command, Outcome};
 
 use crate::core::Core;
-use crate::membership::leadership::Leadership;
-use crate::requests::errors::ApiError;
-use crate::requests::write::unexpected;
 
 /// Who resets, for the record of the log.
 const CALLER: &str = "reset";

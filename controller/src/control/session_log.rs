@@ -3,6 +3,8 @@
 
 use std::sync::Arc;
 
+use drydock_controller_hooks::host::caller::Caller;
+use drydock_controller_hooks::host::errors::ApiError;
 use drydock_proto::control::exec_output::Item;
 use drydock_proto::logs::{CreateLogStreamRequest, InputLogEvent, PutLogEventsRequest};
 use drydock_requests::{Request, logs};
@@ -16,8 +18,6 @@ use crate::core::Core;
 use crate::limits::{
     SESSION_LOG_BYTES_MAX, SESSION_LOG_DELAY, SESSION_LOG_EVENTS_MAX, SESSION_LOG_LINE_MAX, SESSION_LOG_PIECES_MAX,
 };
-use crate::requests::caller::Caller;
-use crate::requests::errors::ApiError;
 
 /// Logs what comes out of a session, under its id.
 pub(crate) fn keep(core: &Arc<Core>, log: SessionLog, session: String, outputs: Outputs) -> Outputs {

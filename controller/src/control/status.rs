@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use drydock_consensus::{RaftId, Role};
+use drydock_controller_hooks::host::clock::apart;
 use drydock_kit::table;
 use drydock_leader::keys::Keys;
 use drydock_proto::control::{ClusterDelays, Controller, ControllerRole, ServiceProblem, StatusResponse};
@@ -19,7 +20,6 @@ use crate::membership::members::MemberInfo;
 use crate::membership::peer_watch::PeerReport;
 use crate::membership::peers::hex;
 use crate::membership::peers::link::client;
-use crate::replica::clock::apart;
 use crate::replica::disk;
 
 /// This build.
@@ -148,7 +148,7 @@ impl Core {
     pub(crate) fn service_problems(&self, mut problems: Vec<ServiceProblem>) -> Vec<ServiceProblem> {
         let state = &self.view.now().state;
         problems.extend(state.service_problems(self.clock.now_ms()));
-        problems.extend(crate::services::holds::problems(self));
+        problems.extend(drydock_controller_hooks::holds::problems(self));
         problems.extend(automation::problems(state, &self.scope, self.clock.now_ms()));
         drydock_check::dismissal::accept_losses(&mut problems, &drydock_access::dismissals::list(state));
         problems.sort_by(|one, other| (!one.is_fault, &one.message).cmp(&(!other.is_fault, &other.message)));

@@ -1,11 +1,11 @@
 //! A long downtime during an upgrade. Only the new schema can store that streams' records haven't aged meanwhile, and keeping those
 //! records matters more than the way back to the release before.
 
+use drydock_controller_hooks::host::caller::Caller;
 use drydock_kit::{Millis, SCHEMA_FAIR_STORES, shards};
 
 use crate::core::Core;
 use crate::membership::upgrade::Cause;
-use crate::requests::caller::Caller;
 
 /// For this long after its start, a leader waits to learn the releases of the other controllers. It then sets the clock anyway.
 const PEERS_WAIT_MS: Millis = 120_000;

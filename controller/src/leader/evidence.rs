@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use drydock_controller_hooks::storage::images;
 use drydock_model::observations::{AGE_MAX_MS, Ledger};
 use drydock_proto::agent::controller_message::Message;
 use drydock_proto::agent::observation::Fact;
@@ -17,7 +18,6 @@ use tokio::time::{Instant, timeout};
 use super::Leader;
 use crate::core::Core;
 use crate::limits::{EVIDENCE_AGENTS_MAX, EVIDENCE_BYTES_MAX, EVIDENCE_IMAGES_AT_ONCE, EVIDENCE_MAX, EVIDENCE_REUSE};
-use crate::services::storage::images;
 
 /// The evidence of all regions, on any controller. Whatever is missing is named in its gaps.
 pub(crate) async fn gather(core: &Core) -> Evidence {

@@ -5,6 +5,7 @@
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};
 
+use drydock_controller_hooks::lambda::lifecycle::call;
 use drydock_leader::{Fate, Proposal};
 use drydock_model::functions::function;
 use drydock_state::key::Key;
@@ -18,7 +19,6 @@ use super::Leader;
 use crate::core::Core;
 use crate::limits::{READ_INDEX_WAIT_MAX, WRITE_AGAIN_AFTER};
 use crate::requests::propose::Stamp;
-use crate::services::lambda::lifecycle::call;
 
 /// After so many seconds a function that answers IN_PROGRESS is asked again, unless it says otherwise.
 const CALL_BACK_DELAY: u32 = 30;

@@ -4,6 +4,7 @@
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use drydock_controller_hooks::host::errors::ApiError;
 use drydock_proto::agent::controller_message::Message;
 use drydock_proto::agent::log_query::Query;
 use drydock_proto::agent::{LogAnswer, LogEvent, LogQuery};
@@ -13,7 +14,6 @@ use tokio::sync::oneshot;
 use super::sessions::registry::Sessions;
 use crate::limits::{LOG_ANSWER_MAX, LOG_QUERIES_MAX};
 use crate::membership::identity;
-use crate::requests::errors::ApiError;
 
 /// The questions that wait for their answer; clones share them.
 #[derive(Debug, Clone, Default)]

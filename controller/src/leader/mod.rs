@@ -19,6 +19,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use drydock_consensus::Role;
+use drydock_controller_hooks::host::answers::Proposed;
+use drydock_controller_hooks::host::errors::ApiError;
+use drydock_controller_hooks::host::leadership::Leadership;
 use drydock_leader::checkpoints::Checkpoints;
 use drydock_leader::opening::{Given, Opening, Quotas};
 use drydock_leader::reconciler::Reconciler;
@@ -42,10 +45,8 @@ use usages::Meters;
 
 use crate::core::Core;
 use crate::limits::PANIC_PAUSE;
-use crate::membership::leadership::Leadership;
 use crate::replica::machine::Dirty;
-use crate::requests::errors::ApiError;
-use crate::requests::propose::{Proposed, Stamp};
+use crate::requests::propose::Stamp;
 
 /// What the leader's parts share, for as long as it leads one term.
 #[derive(Debug)]

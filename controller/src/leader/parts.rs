@@ -4,6 +4,7 @@
 use std::sync::Arc;
 use std::time::Instant;
 
+use drydock_controller_hooks::host::caller::Caller;
 use drydock_leader::checkpoints::Checkpoints;
 use drydock_leader::limits::HEARTBEATS_MISSED_MAX;
 use drydock_leader::opening::Opening;
@@ -19,7 +20,6 @@ use crate::limits::ONE_MACHINE_LIVENESS_MS;
 use crate::membership::clock_watch;
 use crate::membership::upgrade::Cause;
 use crate::replica::machine::Dirty;
-use crate::requests::caller::Caller;
 
 /// A part with all that it needs of the shell.
 pub(super) trait Part {

@@ -6,6 +6,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use drydock_access::permissions::Permission;
+use drydock_controller_hooks::host::answers::unexpected;
+use drydock_controller_hooks::host::caller::Caller;
+use drydock_controller_hooks::host::errors::ApiError;
+use drydock_controller_hooks::{Hooks, Lane, restrictions};
 use drydock_kit::Call;
 use drydock_leader::limits::TIMER_PAUSE_MS;
 use drydock_leader::timers::{Due, Timers, Turn};
@@ -22,10 +26,6 @@ use tokio::task::JoinSet;
 use crate::core::Core;
 use crate::limits::TIMER_INVOCATIONS_MAX;
 use crate::membership::upgrade;
-use crate::requests::caller::Caller;
-use crate::requests::errors::ApiError;
-use crate::requests::write::unexpected;
-use crate::services::{Hooks, Lane, restrictions};
 
 /// The leader or the entry has panicked during a call.
 struct Panicked;

@@ -7,6 +7,9 @@ use drydock_access::dismissals::{DISMISS, RESTORE};
 use drydock_access::{local_projects, outside};
 use drydock_consensus::membership::MemberChange;
 use drydock_consensus::{ConfError, RaftId, TransferError};
+use drydock_controller_hooks::host::caller::Caller;
+use drydock_controller_hooks::host::errors::ApiError;
+use drydock_controller_hooks::host::leadership::Where;
 use drydock_proto::agent::UsagesWanted;
 use drydock_proto::control::control_client::ControlClient;
 use drydock_proto::control::{
@@ -27,10 +30,7 @@ use crate::config::{check_address, check_name};
 use crate::core::Core;
 use crate::leader::Leader;
 use crate::limits::{LEADER_RETRY, LEADER_WAIT_MAX, MEMBERSHIP_MAX};
-use crate::membership::leadership::Where;
 use crate::membership::members::{MemberInfo, Members, encode_context};
-use crate::requests::caller::Caller;
-use crate::requests::errors::ApiError;
 
 /// Who changes the membership, for the record of the leader.
 const CALLER: &str = "controller";

@@ -4,6 +4,7 @@
 use std::convert::Infallible;
 
 use drydock_consensus::RaftId;
+use drydock_controller_hooks::host::errors::ApiError;
 use drydock_proto::raft::IdentifyRequest;
 use drydock_state::command::SCHEMA;
 use futures_util::future::join_all;
@@ -13,7 +14,6 @@ use crate::config::Config;
 use crate::core::Core;
 use crate::limits::{FOREIGN_ASK_MAX, FOUNDING_ASK_EVERY, FOUNDING_ASK_MAX, FOUNDING_TOLD_MIN};
 use crate::membership::peers::{Dismissed, hex, link};
-use crate::requests::errors::ApiError;
 
 impl Core {
     /// A new cluster gets the schema of its first leader, which a founder of an earlier release couldn't read.

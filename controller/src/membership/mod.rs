@@ -6,7 +6,6 @@ pub(crate) mod foreign;
 pub(crate) mod founding;
 pub(crate) mod identity;
 pub(crate) mod joining;
-pub(crate) mod leadership;
 pub(crate) mod members;
 pub(crate) mod peer_watch;
 pub(crate) mod peers;

@@ -3,6 +3,7 @@
 use std::convert::Infallible;
 
 use drydock_consensus::Role;
+use drydock_controller_hooks::host::clock::apart;
 use drydock_leader::keys::Keys;
 use drydock_proto::raft::{IdentifyRequest, IdentifyResponse};
 use drydock_state::Millis;
@@ -12,7 +13,6 @@ use crate::access::key_watch::KeyWatch;
 use crate::core::Core;
 use crate::limits::{ONE_MACHINE_PEERS_LOOK, PEERS_LOOK};
 use crate::membership::clock_watch::{self, ClockWatch};
-use crate::replica::clock::apart;
 use crate::replica::disk;
 
 /// What another controller has told.
@@ -35,7 +35,7 @@ pub(crate) async fn watch(core: &Core) -> Infallible {
         let is_calm = core.one_machine && told.len() + 1 == core.directory.now().voters();
         // The sender lives as long as the core.
         tokio::select! {
-            () = crate::replica::rounds::pause(if is_calm { ONE_MACHINE_PEERS_LOOK } else { PEERS_LOOK }) => {}
+            () = drydock_controller_hooks::host::rounds::pause(if is_calm { ONE_MACHINE_PEERS_LOOK } else { PEERS_LOOK }) => {}
             _ = leaderships.changed() => {}
         }
     }

@@ -16,19 +16,19 @@ use drydock_consensus::snapshot::archive::{ArchiveError, Unpacking};
 use drydock_consensus::{
     EntryRef, Fatal, Halt, Identity, Membership, RaftId, Role, SnapshotError, SnapshotSource, StateMachine, StoreError,
 };
+use drydock_controller_hooks::host::clock::{Clock, Clocks};
+use drydock_controller_hooks::host::vault;
 use drydock_proto::control::BackupHeader;
 use drydock_state::{ImportError, Millis, ScopeId, State};
 use drydock_tls::{CREDENTIALS_FILE, Credentials};
 use prost::Message as _;
 
-use crate::access::vault;
 use crate::blobs;
 use crate::blobs::folder::Folder;
 use crate::config::LogStoreKind;
 use crate::membership::identity::{self, NoRandomness};
 use crate::membership::members::{encode_context, member_name};
 use crate::membership::peers::from_hex;
-use crate::replica::clock::{Clock, Clocks};
 use crate::replica::machine::{empty_state, import};
 use crate::run::store_of;
 

@@ -3,6 +3,10 @@
 
 use std::sync::Arc;
 
+use drydock_controller_hooks::host::caller::Caller;
+use drydock_controller_hooks::host::errors::{ApiError, UPGRADE_FIRST};
+use drydock_controller_hooks::host::opaque::Opaque;
+use drydock_controller_hooks::host::view::Version;
 use drydock_model::error::AwsError;
 use drydock_proto::control::{FinishUpgradeResponse, Origin};
 use drydock_state::command::SCHEMA;
@@ -12,14 +16,7 @@ use tonic::Code;
 
 use crate::core::Core;
 use crate::limits::MEMBERSHIP_MAX;
-use crate::opaque::Opaque;
-use crate::replica::view::Version;
-use crate::requests::caller::Caller;
-use crate::requests::errors::ApiError;
 use crate::requests::propose::Stamp;
-
-/// Why something waits for an upgrade to be over.
-pub(crate) const UPGRADE_FIRST: &str = "this can be done once all controllers have this release: upgrade the others";
 
 /// What ends an upgrade.
 #[derive(Clone, Copy)]

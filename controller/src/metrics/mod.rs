@@ -5,7 +5,6 @@
 //! the other figures, each with the help text that it has here.
 
 mod cloudwatch;
-pub(crate) mod incidents;
 mod insights;
 mod page;
 mod process;
@@ -16,6 +15,8 @@ mod service_connect;
 use std::sync::Arc;
 use std::time::Duration;
 
+use drydock_controller_hooks::host::clock::{Clock, Clocks};
+use drydock_controller_hooks::host::incidents;
 use drydock_state::{Event, EventKind, Millis};
 use page::Page;
 use prometheus_client::encoding::text;
@@ -26,7 +27,6 @@ use requests::Requests;
 pub(crate) use requests::{Face, UNKNOWN};
 
 use crate::core::Core;
-use crate::replica::clock::{Clock, Clocks};
 
 /// What the answer is, as its content type says.
 pub(crate) const CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";

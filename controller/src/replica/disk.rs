@@ -50,7 +50,7 @@ impl Disk {
                     _ => {}
                 }
             }
-            crate::replica::rounds::pause(ROOM_LOOK).await;
+            drydock_controller_hooks::host::rounds::pause(ROOM_LOOK).await;
         }
     }
 }

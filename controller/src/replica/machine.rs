@@ -6,18 +6,18 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use drydock_consensus::snapshot::Walk;
 use drydock_consensus::{EntryRef, Halt, Membership, RaftId, Role, SnapshotError, SnapshotSource, StateMachine};
+use drydock_controller_hooks::host::invocations::Invocations;
+use drydock_controller_hooks::host::leadership::Leaderships;
+use drydock_controller_hooks::host::view::View;
 use drydock_state::containment::Batch;
 use drydock_state::{Event, Key, Outcome, State};
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
 use crate::access::audit::Audit;
-use crate::membership::leadership::Leaderships;
 use crate::membership::members::Directory;
 use crate::metrics::Metrics;
 use crate::replica::events::EventRing;
-use crate::replica::view::View;
-use crate::requests::invocations::Invocations;
 
 /// The keys that changed since the leader's loops last looked; clones share them.
 #[derive(Debug, Clone, Default)]

@@ -6,6 +6,11 @@ use std::sync::{Arc, OnceLock};
 use bytes::Bytes;
 use drydock_access::{denied, users};
 use drydock_consensus::RaftId;
+use drydock_controller_hooks::host::answers::Answer;
+use drydock_controller_hooks::host::caller::Caller;
+use drydock_controller_hooks::host::errors::ApiError;
+use drydock_controller_hooks::host::invocations::Invocation;
+use drydock_controller_hooks::host::leadership::Where;
 use drydock_model::arn::Scope;
 use drydock_proto::raft::{ForwardRequest, forward_response};
 use drydock_requests::Request;
@@ -13,12 +18,7 @@ use tonic::{Code, Status};
 
 use crate::core::Core;
 use crate::limits::{FORWARD_GRACE, FORWARD_MAX};
-use crate::membership::leadership::Where;
 use crate::membership::peers::link::client;
-use crate::requests::caller::Caller;
-use crate::requests::errors::ApiError;
-use crate::requests::invocations::Invocation;
-use crate::requests::write::Answer;
 
 /// Prefix of the methods of the control plane's API.
 const CONTROL: &str = "/drydock.control.v1.Control/";

@@ -5,6 +5,16 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use drydock_access::permissions::Permission;
+use drydock_controller_hooks::host::answers::Answer;
+use drydock_controller_hooks::host::blobs::{BlobError, Kept};
+use drydock_controller_hooks::host::caller::Caller;
+use drydock_controller_hooks::host::clock::Clock;
+use drydock_controller_hooks::host::errors::ApiError;
+use drydock_controller_hooks::host::leadership::Leadership;
+use drydock_controller_hooks::host::settings::BootstrapSettings;
+use drydock_controller_hooks::host::vault::Vault;
+use drydock_controller_hooks::host::view::{Version, View};
+use drydock_controller_hooks::{Host, Services};
 use drydock_kit::blobs::Blob;
 use drydock_model::arn::Scope;
 use drydock_model::error::AwsError;
@@ -18,20 +28,10 @@ use futures_util::TryStreamExt as _;
 use futures_util::future::join_all;
 
 use super::context::Freshness;
-use crate::access::vault::Vault;
-use crate::blobs::{BlobError, Kept};
-use crate::config::BootstrapSettings;
 use crate::core::Core;
 use crate::limits::{SHARE_DELIVERY_MAX, SHARE_MAX};
-use crate::membership::leadership::Leadership;
 use crate::membership::peers::link::client;
 use crate::membership::upgrade::refusal;
-use crate::replica::clock::Clock;
-use crate::replica::view::{Version, View};
-use crate::requests::caller::Caller;
-use crate::requests::errors::ApiError;
-use crate::requests::write::Answer;
-use crate::services::{Host, Services};
 
 #[tonic::async_trait]
 impl Host for Core {

@@ -1,12 +1,9 @@
 //! The path of a request, whichever port or timer it comes from. It names no service, and reaches each through
-//! [`crate::services::Hooks`].
+//! [`drydock_controller_hooks::Hooks`].
 
-pub(crate) mod caller;
 pub(crate) mod context;
-pub(crate) mod errors;
 pub(crate) mod forward;
 mod host;
-pub(crate) mod invocations;
 pub(crate) mod propose;
 pub(crate) mod read;
 pub(crate) mod standstill;

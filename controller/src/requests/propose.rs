@@ -5,6 +5,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
 use drydock_consensus::ProposeError;
+use drydock_controller_hooks::host::answers::Proposed;
+use drydock_controller_hooks::host::caller::Caller;
+use drydock_controller_hooks::host::errors::{ApiError, UPGRADE_FIRST};
+use drydock_controller_hooks::host::view::Version;
 use drydock_model::error::AwsError;
 use drydock_proto::state::AuditedEnvelope;
 use drydock_state::command::{ENVELOPE_BYTES_MAX, SCHEMA_STRICTER};
@@ -14,20 +18,10 @@ use tokio::sync::oneshot;
 
 use crate::core::Core;
 use crate::limits::{REQUEST_BYTES_IN_FLIGHT_MAX, REQUESTS_IN_FLIGHT_MAX};
-use crate::membership::upgrade::{Cause, UPGRADE_FIRST};
-use crate::replica::view::Version;
-use crate::requests::caller::Caller;
-use crate::requests::errors::ApiError;
+use crate::membership::upgrade::Cause;
 
 // An entry that the state writes is one that consensus takes.
 const _: () = assert!(ENVELOPE_BYTES_MAX == drydock_consensus::config::COMMAND_BYTES_MAX);
-
-/// What came of a command, and where in the log it is.
-#[derive(Debug, Clone)]
-pub(crate) struct Proposed {
-    pub(crate) index: u64,
-    pub(crate) outcome: Outcome,
-}
 
 /// How much work is under way here: requests and their bytes.
 #[derive(Debug, Default)]

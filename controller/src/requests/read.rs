@@ -3,18 +3,18 @@
 use std::sync::Arc;
 
 use drydock_access::masks;
+use drydock_controller_hooks::host::answers::Answer;
+use drydock_controller_hooks::host::caller::{Caller, Rights};
+use drydock_controller_hooks::host::errors::ApiError;
+use drydock_controller_hooks::host::view::Version;
+use drydock_controller_hooks::restrictions;
 use drydock_kit::proto::recorded;
 use drydock_model::error::AwsError;
 use drydock_requests::{Request, Response, references, ssm};
 
 use crate::core::Core;
 use crate::limits::{CATCH_UP_WAIT_MAX, MIN_INDEX_WAIT_MAX};
-use crate::replica::view::Version;
-use crate::requests::caller::{Caller, Rights};
 use crate::requests::context::Freshness;
-use crate::requests::errors::ApiError;
-use crate::requests::write::Answer;
-use crate::services::restrictions;
 
 impl Core {
     /// Answers a read. Whoever names something that isn't here yet may have made it through another controller a moment ago:

@@ -5,9 +5,10 @@ use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use drydock_controller_hooks::host::clock::Clock;
+use drydock_controller_hooks::host::errors::ApiError;
+
 use crate::limits::{STANDSTILL_CLIENTS_MAX, STANDSTILL_LOOK};
-use crate::replica::clock::Clock;
-use crate::requests::errors::ApiError;
 
 /// When this process was last seen to run.
 #[derive(Debug, Default)]
@@ -39,7 +40,7 @@ impl Standstill {
     pub(crate) async fn watch(&self, clock: &Clock) -> Infallible {
         loop {
             drop(self.beat(clock));
-            crate::replica::rounds::pause(STANDSTILL_LOOK).await;
+            drydock_controller_hooks::host::rounds::pause(STANDSTILL_LOOK).await;
         }
     }
 

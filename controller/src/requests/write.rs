@@ -5,33 +5,25 @@
 
 use std::time::Duration;
 
+use drydock_controller_hooks::host::answers::{Answer, Proposed};
+use drydock_controller_hooks::host::caller::Caller;
+use drydock_controller_hooks::host::errors::{ApiError, UPGRADE_FIRST};
+use drydock_controller_hooks::host::invocations::Invocation;
+use drydock_controller_hooks::host::leadership::Where;
+use drydock_controller_hooks::{Client, Draft, restrictions};
 use drydock_model::arn::Scope;
 use drydock_model::error::AwsError;
-use drydock_requests::{Request, Response, references};
+use drydock_requests::{Request, references};
 use drydock_services::ALL;
 use drydock_state::command::{SCHEMA, SCHEMA_CALLS, SCHEMA_STRICTER};
 use drydock_state::query::Query;
 use drydock_state::services::Services as _;
 use drydock_state::{CREATION_RACE_MS, Command, Outcome, State};
 use tokio::time::Instant;
-use tonic::Code;
 
 use crate::core::Core;
 use crate::limits::{LEADER_RETRY, LEADER_WAIT_MAX, OWN_WRITE_WAIT_MAX, REBIND_MAX};
-use crate::membership::leadership::Where;
-use crate::membership::upgrade::{Cause, UPGRADE_FIRST};
-use crate::requests::caller::Caller;
-use crate::requests::errors::ApiError;
-use crate::requests::invocations::Invocation;
-use crate::requests::propose::Proposed;
-use crate::services::{Client, Draft, restrictions};
-
-/// An answer and the index of the log that it has seen.
-#[derive(Debug)]
-pub(crate) struct Answer {
-    pub(crate) response: Response,
-    pub(crate) index: u64,
-}
+use crate::membership::upgrade::Cause;
 
 impl Core {
     /// Carries out a write that a client has sent.
@@ -208,10 +200,4 @@ fn no_leader() -> ApiError {
     ApiError::Unavailable(format!(
         "no controller has led for {LEADER_WAIT_MAX:?}: a majority of the controllers must be up; retry then"
     ))
-}
-
-/// An answer of the state that no request can have: a defect of ours.
-pub(crate) fn unexpected(what: &str) -> ApiError {
-    tracing::error!(what, "an outcome doesn't answer its request");
-    ApiError::Refused { code: Code::Internal, message: format!("the outcome doesn't answer the request: {what}") }
 }

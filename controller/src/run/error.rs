@@ -3,9 +3,10 @@
 use std::net::SocketAddr;
 
 use drydock_consensus::{Fatal, RaftId, StoreError};
+use drydock_controller_hooks::host::settings::ConfigError;
+use drydock_controller_hooks::host::vault::VaultError;
 
-use crate::access::vault::VaultError;
-use crate::config::{ConfigError, KeysError};
+use crate::config::KeysError;
 use crate::membership::identity::NoRandomness;
 use crate::ports::server::ServeError;
 

@@ -12,6 +12,13 @@ use drydock_consensus::log_store::Vigil;
 use drydock_consensus::{
     Fatal, Identity, Membership, Node, NodeOptions, OnSync, RaftId, Start, StoreKind, TransferError,
 };
+use drydock_controller_hooks::Services;
+use drydock_controller_hooks::host::clock::Clock;
+use drydock_controller_hooks::host::leadership::Leaderships;
+use drydock_controller_hooks::host::opaque::Opaque;
+use drydock_controller_hooks::host::settings::ConfigError;
+use drydock_controller_hooks::host::vault::Vault;
+use drydock_controller_hooks::host::view::View;
 use drydock_model::arn::Scope;
 use drydock_proto::control::AddControllerRequest;
 use tokio::net::{TcpListener, TcpSocket};
@@ -20,10 +27,9 @@ use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
 use crate::access::audit::Audit;
-use crate::access::vault::Vault;
 use crate::access::{Access, own_certificate};
 use crate::blobs::{Blobs, upkeep};
-use crate::config::{Config, ConfigError, LogStoreKind};
+use crate::config::{Config, LogStoreKind};
 use crate::control::edges::Edges;
 use crate::control::execs::Execs;
 use crate::core::Core;
@@ -31,28 +37,23 @@ use crate::leader;
 use crate::limits::{DISK_LOOK, JOIN_RETRY, RUNTIME_BLOCKING_THREADS_MAX, RUNTIME_WORKERS, STOP_GRACE, UNACCEPTED_MAX};
 use crate::membership::identity::{self, Seeds};
 use crate::membership::joining::{self, NotTaken};
-use crate::membership::leadership::Leaderships;
 use crate::membership::members::{Directory, encode_context};
 use crate::membership::peers::server::PeerService;
 use crate::membership::peers::{Credentials, Dismissed, Links, from_hex, hex};
 use crate::membership::{changes, foreign, founding, recovery};
 use crate::metrics::Metrics;
-use crate::opaque::Opaque;
 use crate::ports::aws::fallback::Fallbacks;
 use crate::ports::aws::gate::Gate;
 use crate::ports::aws::session::tickets::Tickets;
 use crate::ports::aws::shared::SharedPort;
 use crate::ports::files;
 use crate::ports::server::{ServeError, serve_clients, serve_peers};
-use crate::replica::clock::Clock;
 use crate::replica::disk::Disk;
 use crate::replica::events::EventRing;
 use crate::replica::machine::{DirtyFeed, Machine, empty_state};
-use crate::replica::view::View;
 use crate::requests::forward::Forwarded;
 use crate::requests::propose::Admission;
 use crate::run::error::RunError;
-use crate::services::Services;
 
 /// The listening sockets, bound.
 #[derive(Debug)]
@@ -547,7 +548,7 @@ impl Running {
 /// Completes once the files of the log are gone. Looks on a thread that may block: the disk may not answer at all.
 async fn disk_lost(mut vigil: Vigil) -> RunError {
     loop {
-        crate::replica::rounds::pause(DISK_LOOK).await;
+        drydock_controller_hooks::host::rounds::pause(DISK_LOOK).await;
         let looked = tokio::task::spawn_blocking(move || vigil.look().map(|()| vigil)).await;
         vigil = match looked {
             Ok(Ok(vigil)) => vigil,

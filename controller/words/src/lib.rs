@@ -4,6 +4,7 @@
 #![deny(clippy::disallowed_types, clippy::disallowed_methods)]
 
 pub mod address;
+pub mod defaults;
 pub mod difference;
 pub mod event;
 pub mod failure;

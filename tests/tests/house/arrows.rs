@@ -19,6 +19,12 @@ struct Row {
 /// Where bytes rest, how replicas agree, where containers run, what people type: each is the business of one crate.
 const OUTSIDE: &[&str] = &["sled", "raft", "raft-engine", "bollard", "clap"];
 
+/// A change to one of these must not rebuild the client.
+const SERVERS: &[&str] = &["drydock-controller", "drydock-node-agent", "drydock-simulator", "drydock-services"];
+
+/// A larger crate takes too long to rebuild, and usually has several jobs.
+const CRATE_LINES_MAX: usize = 30_000;
+
 /// Stands for every service crate in `controller/services`. A service depends on no other service: it calls them by name.
 const SERVICE: &str = "a service";
 const OF_SERVICES: &[&str] = &[
@@ -160,7 +166,7 @@ const TABLE: &[Row] = &[
     Row { krate: "drydock-crypto", ours: &[], others: None, never: OUTSIDE },
     Row { krate: "drydock-consensus", ours: &[], others: None, never: &["bollard", "tonic", "tokio", "clap"] },
     Row {
-        krate: "drydock-controller",
+        krate: "drydock-controller-hooks",
         ours: &[
             "drydock-crypto",
             "drydock-insights",
@@ -175,6 +181,7 @@ const TABLE: &[Row] = &[
         others: None,
         never: &["bollard", "clap"],
     },
+    Row { krate: "drydock-controller", ours: &["drydock-controller-hooks"], others: None, never: &["bollard", "clap"] },
     Row {
         krate: "drydock-node-agent",
         ours: &["drydock-engine", "drydock-edge", "drydock-resolver"],
@@ -224,12 +231,18 @@ const TABLE: &[Row] = &[
         others: Some(&["http", "prost", "serde", "serde_json", "tempfile"]),
         never: &["bollard", "clap"],
     },
+    Row { krate: "drydock-client", ours: &[SERVICE, "drydock-tls", "drydock-words"], others: None, never: SERVERS },
+    Row { krate: "drydock-project", ours: &["drydock-client"], others: None, never: SERVERS },
     Row {
-        krate: "drydock-cli",
-        ours: &["drydock-controller", "drydock-node-agent", "drydock-edge", "drydock-simulator", "drydock-words"],
+        krate: "drydock-rehearsal",
+        ours: &["drydock-client", "drydock-controller", "drydock-node-agent", "drydock-simulator"],
         others: None,
         never: &[],
     },
+    Row { krate: "drydock-commands", ours: &["drydock-rehearsal"], others: None, never: &[] },
+    Row { krate: "drydock-local", ours: &["drydock-commands", "drydock-project"], others: None, never: &[] },
+    Row { krate: "drydock-dev", ours: &["drydock-local"], others: None, never: &[] },
+    Row { krate: "drydock-cli", ours: &["drydock-dev"], others: None, never: &[] },
     Row { krate: "drydock-tests", ours: &["drydock-cli"], others: None, never: &[] },
     Row { krate: "drydock-sdk-tests", ours: &["drydock-tests"], others: None, never: &[] },
     Row { krate: "drydock-features", ours: &["drydock-tests", "drydock-proto-build"], others: None, never: &[] },
@@ -387,19 +400,30 @@ fn the_shell_keeps_each_service_in_its_own_folder() {
     let mut importers = Vec::new();
     for file in workspace::files(&[".rs"]).unwrap() {
         let Some(path) = file.path.strip_prefix("controller/src/") else { continue };
-        if path.starts_with("services/") || path.starts_with("replica/") {
+        if path.starts_with("replica/") {
             for module in ["crate::core", "crate::leader::", "crate::ports"] {
                 assert!(!file.text.contains(module), "{path} must not use {module}");
             }
         }
-        if !path.starts_with("services/")
-            && aws_services.iter().any(|name| file.text.contains(&format!("drydock_{name}::")))
-        {
+        if aws_services.iter().any(|name| file.text.contains(&format!("drydock_{name}::"))) {
             importers.push(path.to_owned());
         }
     }
     assert!(
         (1..=12).contains(&importers.len()),
-        "these files import an AWS service outside `services`: {importers:#?}"
+        "these files import an AWS service outside `controller/hooks`: {importers:#?}"
     );
+}
+
+#[test]
+fn no_crate_is_too_large() {
+    let mut lines = BTreeMap::<String, usize>::new();
+    for file in workspace::files(&[".rs"]).unwrap() {
+        if let Some((folder, _)) = file.path.split_once("/src/") {
+            *lines.entry(folder.to_owned()).or_default() += file.text.lines().count();
+        }
+    }
+    assert!(lines.contains_key("controller"));
+    lines.retain(|_, count| *count > CRATE_LINES_MAX);
+    assert!(lines.is_empty(), "split these crates along their jobs: {lines:?}");
 }

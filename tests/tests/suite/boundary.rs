@@ -2,7 +2,7 @@
 //! earlier release has stored stay where they are.
 
 use anyhow::{Context as _, Result, ensure};
-use drydock_cli::login::Login;
+use drydock_client::login::Login;
 use drydock_tests::cluster::{Cluster, Options};
 use drydock_tests::ecs_client::Ecs;
 use drydock_tests::{aws_port, releases, wait};

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use anyhow::{Context as _, Result, ensure};
-use drydock_cli::client::{Client, Kind};
+use drydock_client::client::{Client, Kind};
 use drydock_kit::proto::recorded::WriteResourceRequest;
 use drydock_tests::aws_port::done;
 use drydock_tests::cluster::{Cluster, Options};

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
 use anyhow::{Result, ensure};
-use drydock_cli::client::{Client, Kind};
+use drydock_client::client::{Client, Kind};
 use drydock_kit::proto::recorded::ReadResourceRequest;
 use drydock_tests::aws_clients::client;
 use drydock_tests::cluster::{Cluster, Options, READY_MAX};

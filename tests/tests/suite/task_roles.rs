@@ -1,7 +1,7 @@
 //! A task's requests in each mode of task roles, in an open and in a closed cluster.
 
 use anyhow::{Context as _, Result};
-use drydock_cli::login::Login;
+use drydock_client::login::Login;
 use drydock_tests::cluster::{Cluster, Options};
 use drydock_tests::ecs_client::Ecs;
 use drydock_tls::TASK_TOKEN_PREFIX;

@@ -3,7 +3,8 @@
 use std::os::unix::fs::PermissionsExt as _;
 
 use anyhow::{Context as _, Result, ensure};
-use drydock_cli::login::{self, Login};
+use drydock_client::login;
+use drydock_client::login::Login;
 use drydock_proto::{Operation as _, agent, ecs, ssm};
 use drydock_tests::balancer::{self, Balancer, Load};
 use drydock_tests::closed::Caller;

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context as _, Result};
-use drydock_cli::login::Login;
+use drydock_client::login::Login;
 use drydock_kit::proto::recorded::ReadResourceRequest;
 use drydock_proto::control::{ExecRequest, ExecTarget, exec_request};
 use drydock_services::ALL;

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
-use drydock_cli::login::Login;
+use drydock_client::login::Login;
 use drydock_proto::control::WatchEventsRequest;
 use drydock_proto::{Operation as _, ecs};
 use drydock_tests::client::Api;
@@ -166,7 +166,7 @@ async fn a_script_can_create_tokens_right_after_a_restore() -> Result<()> {
     cluster.controllers[0].stop().await?;
     std::fs::remove_dir_all(&folder)?;
     let mut restore = cluster.client(&["controller", "restore", "--data-dir"]);
-    Run::of(restore.env_remove(drydock_cli::login::VARIABLE).args([folder, backup]))?.ok()?;
+    Run::of(restore.env_remove(drydock_client::login::VARIABLE).args([folder, backup]))?.ok()?;
     a_command_awaits_the_first_start(&mut cluster).await?;
     cluster.finish().await
 }

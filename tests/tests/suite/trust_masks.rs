@@ -1,7 +1,7 @@
 //! Readers don't see the credentials that are part of resources' configuration.
 
 use anyhow::Result;
-use drydock_cli::login::Login;
+use drydock_client::login::Login;
 use drydock_kit::proto::recorded::{Answer, ReadResourceRequest};
 use drydock_tests::closed::Caller;
 use drydock_tests::cluster::{Cluster, Options};

@@ -1,6 +1,6 @@
 //! Files that weren't typed: copied from a web page, or written by `describe`.
 
-use drydock_cli::load::request::{SERVICE, TASK_DEFINITION, from_text};
+use drydock_client::load::request::{SERVICE, TASK_DEFINITION, from_text};
 use drydock_proto::ecs::CreateServiceRequest;
 use expect_test::expect;
 
@@ -48,7 +48,7 @@ fn the_output_of_describe_services_is_a_service() {
 
 #[test]
 fn templates_name_comments_and_invisible_characters() {
-    let error = |text| drydock_cli::load::template::syntax_error("t", text);
+    let error = |text| drydock_client::load::template::syntax_error("t", text);
     let comment = error("// Orders\n{\n  \"Resources\": {}\n}").unwrap();
     assert!(comment.starts_with("t:1:1:") && comment.contains("JSON has no comments"), "{comment}");
     let space = error("Description:\u{a0}Orders\nResources:\n  Queue:\n    Type: AWS::SQS::Queue\n").unwrap();

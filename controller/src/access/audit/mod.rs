@@ -9,6 +9,7 @@ use std::path::Path;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use drydock_controller_hooks::host::caller::Caller;
 use drydock_proto::state::AuditedEnvelope;
 use drydock_state::{Applied, Outcome};
 use files::Files;
@@ -17,7 +18,6 @@ use prost::Message as _;
 
 use crate::core::Core;
 use crate::limits::{AUDIT_PAUSE, AUDIT_REFUSALS_MAX, AUDIT_WAITING_MAX};
-use crate::requests::caller::Caller;
 
 #[derive(Debug, Default)]
 struct Queue {

@@ -7,6 +7,8 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use arc_swap::ArcSwap;
+use drydock_controller_hooks::host::caller::Caller;
+use drydock_controller_hooks::host::errors::ApiError;
 use drydock_kit::Call;
 use drydock_state::containment::{catch, internal_failure};
 use drydock_state::{Command, Outcome};
@@ -19,8 +21,6 @@ use tokio::sync::Mutex;
 use crate::core::Core;
 use crate::leader::evidence;
 use crate::limits::CHECK_EVIDENCE_WAIT_MAX;
-use crate::requests::caller::Caller;
-use crate::requests::errors::ApiError;
 
 /// What a controller keeps between checks.
 #[derive(Default)]

@@ -5,11 +5,13 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use drydock_access::{Change, MemberRow};
+use drydock_controller_hooks::host::caller::{Caller, Rights};
+use drydock_controller_hooks::host::view::Version;
 use drydock_leader::session::{Act, CALLER, End, Input, Place, Session};
 use drydock_model::arn::short_name;
+use drydock_proto::agent::controller_message::Message;
 use drydock_proto::agent::{
     AgentMessage, ControllerMessage, Controllers, Redirect, Refused, agent_message, controller_message,
-    controller_message::Message,
 };
 use drydock_state::InstanceKey;
 use tokio::sync::watch;
@@ -19,8 +21,6 @@ use super::registry::{Down, Registered};
 use crate::core::Core;
 use crate::leader::{Leader, fate_of};
 use crate::limits::SESSION_STALL_MAX;
-use crate::replica::view::Version;
-use crate::requests::caller::{Caller, Rights};
 
 const OTHER_INSTANCE: &str = "its certificate belongs to another container instance";
 

@@ -3,6 +3,7 @@
 
 use axum::http::{HeaderName, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use drydock_controller_hooks::host::errors::ApiError;
 use drydock_model::browsers::Refusal;
 use drydock_model::error::{AwsError, ErrorFields, ExceptionName};
 use drydock_protocols::{Malformed, Model, NO_WIRE, Protocol};
@@ -11,7 +12,6 @@ use serde_json::{Map, Value};
 
 use super::passage::Interrupted;
 use super::signature::Refused;
-use crate::requests::errors::ApiError;
 
 /// Names the member whose value can't be read: AWS's texts don't.
 const MEMBER_HEADER: &str = "x-drydock-member";
@@ -329,11 +329,11 @@ mod tests {
     #![allow(clippy::unwrap_used, reason = "tests")]
 
     use axum::http::StatusCode;
+    use drydock_controller_hooks::host::errors::ApiError;
     use drydock_model::error::{AwsError, ExceptionName};
     use drydock_requests::Request;
 
     use super::Failure;
-    use crate::requests::errors::ApiError;
 
     #[test]
     fn what_is_wrong_with_a_body_is_said() {

@@ -8,6 +8,7 @@ use axum::extract::Request;
 use axum::http::{HeaderMap, Uri, header};
 use axum::middleware::Next;
 use axum::response::Response;
+use drydock_controller_hooks::host::settings::ConfigError;
 use drydock_protocols::{NO_WIRE, Protocol};
 use tokio::time::Instant;
 
@@ -17,7 +18,7 @@ use super::other_cloud::OtherCloud;
 use super::passage::{Interrupted, Upload};
 use super::signature::Payload;
 use super::{Port, address, body_of, request_id, services};
-use crate::config::{AwsPort, ConfigError};
+use crate::config::AwsPort;
 use crate::metrics::{Face, UNKNOWN};
 
 /// What requests are counted as that were handed on.

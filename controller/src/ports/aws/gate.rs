@@ -6,6 +6,8 @@ use std::time::Instant;
 
 use axum::http::request::Parts;
 use drydock_access::permissions::Permission;
+use drydock_controller_hooks::host::caller::{Caller, Rights};
+use drydock_controller_hooks::host::invocations::Invocation;
 use drydock_model::account_settings;
 use drydock_model::error::AwsError;
 use drydock_proto::ecs::ListAccountSettingsRequest;
@@ -22,8 +24,6 @@ use super::throttle::{Buckets, Micros, Quota, fargate_wants};
 use crate::access::task_roles;
 use crate::config::AwsPort;
 use crate::core::Core;
-use crate::requests::caller::{Caller, Rights};
-use crate::requests::invocations::Invocation;
 
 /// Of one port.
 #[derive(Debug)]
@@ -106,7 +106,7 @@ impl Gate {
         if !self.wants_signatures(core) {
             // Only STS sees the session. For all other services, a cluster has one account, whose root user makes the request.
             if let Some((session, transitive_tag_keys)) =
-                token.filter(|_| service == "sts").and_then(crate::services::sts::claimed_session)
+                token.filter(|_| service == "sts").and_then(drydock_controller_hooks::sts::claimed_session)
             {
                 return Ok(Caller { transitive_tag_keys, ..Caller::named(scope, session) });
             }
@@ -242,12 +242,12 @@ pub(super) fn as_of(caller: &Caller, mut request: Request) -> Result<Request, Aw
 mod tests {
     #![allow(clippy::unwrap_used, reason = "tests")]
 
+    use drydock_controller_hooks::host::caller::Caller;
     use drydock_model::arn::Scope;
     use drydock_model::error::ExceptionName;
     use drydock_requests::Request;
 
     use super::as_of;
-    use crate::requests::caller::Caller;
 
     #[test]
     fn account_settings_are_the_caller_s() {

@@ -4,13 +4,13 @@ use axum::Router;
 use axum::extract::{Request, State};
 use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse as _, Response};
+use drydock_controller_hooks::host::errors::ApiError;
+use drydock_controller_hooks::{Link, LinkResponse};
 use drydock_protocols::{NO_WIRE, Protocol};
 
 use super::failure::{Failure, with_id};
 use super::{Port, body_up_to, rendered, request_id};
 use crate::core::Core;
-use crate::requests::errors::ApiError;
-use crate::services::{Link, LinkResponse};
 
 pub(super) fn routes(core: &Core) -> Router<Port> {
     let mut router = Router::new();

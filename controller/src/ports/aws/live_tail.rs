@@ -5,6 +5,9 @@ use std::sync::Arc;
 use axum::body::Body;
 use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse as _, Response};
+use drydock_controller_hooks::host::caller::Caller;
+use drydock_controller_hooks::host::errors::ApiError;
+use drydock_controller_hooks::logs::live_tail::LiveTail;
 use drydock_model::error::AwsError;
 use drydock_proto::logs::StartLiveTailRequest;
 use futures_util::{StreamExt as _, stream};
@@ -18,9 +21,6 @@ use super::event_stream::{self, Encoded};
 use crate::access::grant::Grant;
 use crate::core::Core;
 use crate::limits::{LIVE_TAIL_DURATION_MAX, LIVE_TAIL_PAUSE};
-use crate::requests::caller::Caller;
-use crate::requests::errors::ApiError;
-use crate::services::logs::live_tail::LiveTail;
 
 const BROKEN: &str = "SessionStreamingException";
 

@@ -2,13 +2,13 @@
 //! accepts it, none is stored, and it ends with the key.
 
 use ctutils::CtEq as _;
+use drydock_controller_hooks::host::caller::Caller;
 use drydock_kit::hex;
 use drydock_state::Millis;
 use hmac::{Hmac, KeyInit as _, Mac as _};
 use sha2::Sha256;
 
 use super::Port;
-use crate::requests::caller::Caller;
 
 /// A pass for one purpose. `user` is an access key id, or a profile of `--require-signature`.
 pub(super) fn pass(purpose: &str, user: &str, secret: &str, until: Millis) -> Option<String> {

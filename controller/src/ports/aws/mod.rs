@@ -48,6 +48,9 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use connections::Bounds;
 use destination::Destination;
+use drydock_controller_hooks::Client;
+use drydock_controller_hooks::host::caller::Caller;
+use drydock_controller_hooks::host::errors::ApiError;
 use drydock_model::traces;
 use drydock_proto::control::ServiceProblem;
 use drydock_protocols::{Answer, Model, Protocol, Sent, Unwritable};
@@ -67,9 +70,6 @@ use crate::core::Core;
 use crate::limits::{API_MESSAGE_BYTES_MAX, AWS_BODY_MAX, AWS_BODY_READ_MAX};
 use crate::metrics::{self, Face};
 use crate::ports::{browsers, files};
-use crate::requests::caller::Caller;
-use crate::requests::errors::ApiError;
-use crate::services::Client;
 
 /// Where Amazon's own agent asks for its session, at the endpoint that DiscoverPollEndpoint names.
 const AGENT_PATH: &str = "/ws";

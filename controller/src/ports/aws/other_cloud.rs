@@ -9,6 +9,7 @@ use axum::extract::Request;
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Uri, Version, header};
 use axum::response::Response;
+use drydock_controller_hooks::host::settings::ConfigError;
 use drydock_tls::Hearing;
 use hyper::client::conn::http1;
 use hyper_util::rt::TokioIo;
@@ -19,7 +20,7 @@ use tokio_util::task::AbortOnDropHandle;
 use super::failure::Failure;
 use super::passage::{Download, Interrupted, Upload};
 use super::stalling::Stalling;
-use crate::config::{ConfigError, check_fallback};
+use crate::config::check_fallback;
 use crate::limits::{
     AWS_HEAD_BYTES_MAX, AWS_STALL_MAX, FALLBACK_ANSWER_MAX, FALLBACK_CONNECT_MAX, FALLBACK_REQUESTS_MAX,
 };

@@ -6,6 +6,7 @@ use std::time::Duration;
 use axum::body::Body;
 use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse as _, Response};
+use drydock_controller_hooks::host::caller::Caller;
 use drydock_kit::proto::recorded::ReadResourceRequest;
 use drydock_kit::table::read_by_name;
 use drydock_kit::{AwsError, Query, Scope, refused};
@@ -20,7 +21,6 @@ use super::Port;
 use super::event_stream::{self, Encoded};
 use crate::access::grant::Grant;
 use crate::core::Core;
-use crate::requests::caller::Caller;
 
 pub(super) const OPERATION: (&str, &str) = ("kinesis", "SubscribeToShard");
 const EVENT: &str = "SubscribeToShardEvent";

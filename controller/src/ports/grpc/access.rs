@@ -5,6 +5,8 @@ use std::sync::Arc;
 use drydock_access::permissions::Permission;
 use drydock_access::tokens::ID_CHARS;
 use drydock_access::{Admit, Change, NewToken, Trust, denied, members, tokens, users};
+use drydock_controller_hooks::host::caller::Caller;
+use drydock_controller_hooks::host::errors::ApiError;
 use drydock_model::error::AwsError;
 use drydock_proto::control::access_client::AccessClient;
 use drydock_proto::control::access_server::Access;
@@ -27,9 +29,7 @@ use crate::core::Core;
 use crate::limits::{API_RESPONSE_BYTES_MAX, AUDIT_EVENTS_MAX, AUDIT_LOOKUP_MAX};
 use crate::membership::peers::link::connect_to_api;
 use crate::membership::upgrade;
-use crate::requests::caller::Caller;
 use crate::requests::context::Freshness;
-use crate::requests::errors::ApiError;
 
 /// Obstacles that a refusal lists.
 const OBSTACLES_SHOWN_MAX: usize = 10;

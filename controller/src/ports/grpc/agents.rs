@@ -3,12 +3,13 @@
 use std::sync::Arc;
 
 use drydock_access::MemberRow;
+use drydock_controller_hooks::host::caller::Rights;
 use drydock_model::requests::logs;
 use drydock_proto::agent::agent_control_server::AgentControl;
+use drydock_proto::agent::controller_message::Message;
 use drydock_proto::agent::{
     AgentMessage, ControllerMessage, ExecMessage, FetchLogEventsRequest, FetchLogEventsResponse, LogAnswer,
     LogAnswered, LogChunk, PushLogsResponse, Refused, ReviewLogsRequest, ReviewLogsResponse,
-    controller_message::Message,
 };
 use drydock_proto::control::ExecInput;
 use futures_util::stream::{BoxStream, StreamExt as _};
@@ -22,7 +23,6 @@ use crate::leader::Leader;
 use crate::leader::logs::lines_of;
 use crate::leader::sessions::session;
 use crate::limits::{EXEC_START_MAX, LOG_START_MAX, SESSION_MESSAGES_AHEAD_MAX};
-use crate::requests::caller::Rights;
 
 /// The service.
 pub(crate) struct AgentApi {

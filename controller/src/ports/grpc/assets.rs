@@ -4,6 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use drydock_access::permissions::Permission;
+use drydock_controller_hooks::host::blobs::{BlobError, Kept};
+use drydock_controller_hooks::host::caller::Caller;
+use drydock_controller_hooks::host::errors::ApiError;
 use drydock_kit::blobs::BLOB_BYTES_MAX;
 use drydock_kit::hex;
 use drydock_proto::control::assets_server::Assets;
@@ -14,11 +17,8 @@ use sha2::Digest as _;
 use tonic::{Request, Response, Status, Streaming};
 
 use crate::access::guard;
-use crate::blobs::{BlobError, Kept};
 use crate::core::Core;
-use crate::requests::caller::Caller;
 use crate::requests::context::named_scope;
-use crate::requests::errors::ApiError;
 
 /// The wait for a client's next bytes. After that, the upload is discarded.
 const MESSAGE_WAIT_MAX: Duration = Duration::from_secs(60);

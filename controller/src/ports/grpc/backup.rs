@@ -7,6 +7,8 @@ use std::sync::Arc;
 
 use drydock_consensus::snapshot::Walk;
 use drydock_consensus::snapshot::archive::Packing;
+use drydock_controller_hooks::host::vault;
+use drydock_controller_hooks::host::view::Version;
 use drydock_proto::control::{BackupHeader, BackupPart};
 use drydock_state::query::timestamp;
 use futures_util::stream::{BoxStream, StreamExt as _};
@@ -16,13 +18,11 @@ use tokio::sync::{OwnedSemaphorePermit, mpsc};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;
 
-use crate::access::vault;
 use crate::blobs;
 use crate::control::status::VERSION;
 use crate::core::Core;
 use crate::limits::{BACKUP_PARTS_AHEAD_MAX, BACKUP_STALL_MAX};
 use crate::membership::peers::hex;
-use crate::replica::view::Version;
 
 /// Parts as a client gets them.
 pub(crate) type Parts = BoxStream<'static, Result<BackupPart, Status>>;
@@ -73,7 +73,8 @@ fn write(core: &Core, version: &Version, include_blobs: bool, client: &Client) -
         client.send_data(data.map_err(|halt| Status::internal(halt.to_string()))?)?;
     }
     let Some(mut attachments) = attachments else { return Ok(0) };
-    let (mut missing, failed) = (0, |error: blobs::BlobError| Status::unavailable(error.to_string()));
+    let (mut missing, failed) =
+        (0, |error: drydock_controller_hooks::host::blobs::BlobError| Status::unavailable(error.to_string()));
     for digest in blobs::backup::in_order(core, &referenced) {
         let Some(mut parts) = client.runtime.block_on(blobs::backup::pack(core, digest)).map_err(failed)? else {
             missing += 1;

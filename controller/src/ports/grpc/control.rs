@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use drydock_controller_hooks::host::errors::ApiError;
+use drydock_controller_hooks::host::view::Version;
 use drydock_model::arn::Scope;
 use drydock_model::error::AwsError;
 use drydock_proto::agent::{Usages, UsagesWanted};
@@ -31,9 +33,7 @@ use crate::control::explain::Explainer;
 use crate::control::findings::Reader;
 use crate::core::Core;
 use crate::limits::{AUDIT_TEXT_CHARS_MAX, BACKUPS_MAX, WATCHERS_MAX};
-use crate::replica::view::Version;
 use crate::requests::context::{Freshness, named_scope, with_index};
-use crate::requests::errors::ApiError;
 
 /// The service.
 pub(crate) struct ControlApi {
@@ -204,7 +204,7 @@ impl Control for ControlApi {
             true => (edges::own(&self.core), Vec::new()),
             false => edges::with_gaps(&self.core).await,
         };
-        let root_certificate = crate::services::elb::root_certificate(self.core.host())?.unwrap_or_default();
+        let root_certificate = drydock_controller_hooks::elb::root_certificate(self.core.host())?.unwrap_or_default();
         Ok(Response::new(DescribeEdgesResponse { edges, root_certificate, machines_without_edge }))
     }
 

@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use drydock_controller_hooks::host::view::Version;
+use drydock_controller_hooks::like_aws::PrivateZones;
 use drydock_discovery::directory::changes;
 use drydock_proto::resolver::directory_server::Directory;
 use drydock_proto::resolver::{ReportTrafficResponse, Traffic, Update, WatchRequest};
@@ -14,9 +16,7 @@ use tonic::{Request, Response, Status};
 
 use super::edges::leaderless;
 use crate::core::Core;
-use crate::like_aws::PrivateZones;
 use crate::limits::{DIRECTORY_ENTRIES_MAX, EDGE_TABLE_PAUSE};
-use crate::replica::view::Version;
 
 /// The service.
 pub(crate) struct DirectoryApi {

@@ -5,6 +5,8 @@ use std::time::Duration;
 
 use drydock_access::agents;
 use drydock_consensus::Role;
+use drydock_controller_hooks::host::blobs::BlobError;
+use drydock_controller_hooks::host::caller::Caller;
 use drydock_kit::managed::archive::{self, Archive, Part};
 use drydock_model::arn::Scope;
 use drydock_model::managed::DUMP_PART_BYTES;
@@ -13,10 +15,8 @@ use drydock_state::row::TaskRow;
 use drydock_state::{Command, Outcome};
 use tonic::{Status, Streaming};
 
-use crate::blobs::BlobError;
 use crate::blobs::folder::Incoming;
 use crate::core::Core;
-use crate::requests::caller::Caller;
 
 /// The wait for an agent's next bytes. After that, the part is discarded and the agent sends it again.
 const MESSAGE_WAIT_MAX: Duration = Duration::from_secs(60);

@@ -7,6 +7,11 @@ use std::sync::Arc;
 
 use drydock_access::outside::Policies;
 use drydock_access::{Trust, members};
+use drydock_controller_hooks::apigateway::issuers;
+use drydock_controller_hooks::apigateway::registries::Registries;
+use drydock_controller_hooks::holds;
+use drydock_controller_hooks::host::caller::Caller;
+use drydock_controller_hooks::host::view::Version;
 use drydock_elb::routing;
 use drydock_proto::control::control_client::ControlClient;
 use drydock_proto::control::{DescribeEdgesRequest, Edge};
@@ -31,11 +36,6 @@ use crate::core::Core;
 use crate::limits::{EDGE_HELLO_MAX, EDGE_LEADERLESS_MAX, EDGE_TABLE_PAUSE, LEADER_WAIT_MAX, STATUS_PEER_MAX};
 use crate::membership::peers::hex;
 use crate::membership::peers::link::connect_to_api;
-use crate::replica::view::Version;
-use crate::requests::caller::Caller;
-use crate::services::apigateway::issuers;
-use crate::services::apigateway::registries::Registries;
-use crate::services::holds;
 
 /// The service.
 pub(crate) struct EdgeApi {
@@ -192,7 +192,7 @@ async fn send_tables(core: &Core, takes_changes: bool, to: &mpsc::Sender<Result<
                     (members::admission(&now.state), core.services.traces.has_collector());
             }
             holds::omit_targets(&mut table, &policies);
-            crate::like_aws::omit_listeners(&mut table, &closed_listeners);
+            drydock_controller_hooks::like_aws::omit_listeners(&mut table, &closed_listeners);
             core.services.certificates.complete(&core.vault, &now.state, &mut table);
             let listeners = table.load_balancers.iter().flat_map(|balancer| &balancer.listeners);
             if listeners.flat_map(|listener| &listener.certificates).any(|certificate| certificate.key.is_empty()) {

@@ -4,8 +4,12 @@
 use std::sync::Arc;
 
 use drydock_access::permissions::Permission;
+use drydock_controller_hooks::host::caller::{Caller, Rights};
+use drydock_controller_hooks::host::errors::ApiError;
+use drydock_controller_hooks::host::leadership::Where;
 use drydock_model::arn::Scope;
-use drydock_proto::agent::{StartExec, controller_message::Message};
+use drydock_proto::agent::StartExec;
+use drydock_proto::agent::controller_message::Message;
 use drydock_proto::control::control_client::ControlClient;
 use drydock_proto::control::{ExecInput, ExecRequest, ExecTarget, exec_request};
 use drydock_state::State;
@@ -22,10 +26,7 @@ use crate::control::session_log;
 use crate::core::Core;
 use crate::limits::{EXEC_INPUTS_MAX, EXEC_START_MAX, LEADER_WAIT_MAX};
 use crate::membership::identity;
-use crate::membership::leadership::Where;
 use crate::membership::peers::link::connect_to_api;
-use crate::requests::caller::{Caller, Rights};
-use crate::requests::errors::ApiError;
 
 /// Marks a command that a follower has already authorized and recorded.
 const RELAYED_KEY: &str = "drydock-relayed";
@@ -128,7 +129,7 @@ fn find_place(state: &State, scope: &Scope, target: &mut ExecTarget) -> Result<E
         return Ok(place);
     }
     let place = query.exec_place(Some(&target.cluster), &target.task, Some(&target.container))?;
-    crate::like_aws::check_exec(state, scope, &place)?;
+    drydock_controller_hooks::like_aws::check_exec(state, scope, &place)?;
     Ok(place)
 }
 

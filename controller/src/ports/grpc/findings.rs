@@ -6,6 +6,8 @@ use drydock_access::dismissals::{self, DISMISS, DISMISSALS_MAX, RESTORE};
 use drydock_access::permissions::Permission;
 use drydock_access::roles;
 use drydock_check::{Account, deployment, dismissal, live, network};
+use drydock_controller_hooks::host::caller::Rights;
+use drydock_controller_hooks::host::errors::{ApiError, UPGRADE_FIRST};
 use drydock_kit::{AwsError, ExceptionName, Query, SCHEMA_KEPT_DATA};
 use drydock_proto::control::findings_server::Findings;
 use drydock_proto::control::{
@@ -22,10 +24,7 @@ use crate::control::findings::{Examination, Reader};
 use crate::core::Core;
 use crate::leader::evidence;
 use crate::limits::{AUDIT_TEXT_CHARS_MAX, FINDINGS_BYTES_MAX, FINDINGS_MAX, OWN_WRITE_WAIT_MAX};
-use crate::membership::upgrade::UPGRADE_FIRST;
-use crate::requests::caller::Rights;
 use crate::requests::context::{Freshness, named_scope, with_index};
-use crate::requests::errors::ApiError;
 
 type Reply<T> = Result<Response<T>, Status>;
 

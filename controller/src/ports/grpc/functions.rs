@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use drydock_controller_hooks::host::caller::Rights;
+use drydock_controller_hooks::lambda::agents::Reports;
 use drydock_proto::agent::function_order::Order;
 use drydock_proto::agent::functions_server::Functions;
 use drydock_proto::agent::{FunctionCallers, FunctionOrder, FunctionReport};
@@ -13,8 +15,6 @@ use tonic::{Request, Response, Status, Streaming};
 
 use crate::access::guard;
 use crate::core::Core;
-use crate::requests::caller::Rights;
-use crate::services::lambda::agents::Reports;
 
 /// The service.
 pub(crate) struct FunctionsApi {

@@ -5,6 +5,8 @@ use std::sync::Arc;
 use drydock_access::local_projects::{self, DELETE, PUT};
 use drydock_access::outside::{self, Policies};
 use drydock_access::permissions::Permission;
+use drydock_controller_hooks::host::caller::Caller;
+use drydock_controller_hooks::host::errors::{ApiError, UPGRADE_FIRST};
 use drydock_kit::{AwsError, SCHEMA_FAIR_STORES, SCHEMA_KEPT_DATA};
 use drydock_proto::control::local_projects_server::LocalProjects;
 use drydock_proto::control::{
@@ -16,10 +18,7 @@ use tonic::{Request, Response, Status};
 use crate::access::guard;
 use crate::core::Core;
 use crate::limits::AUDIT_TEXT_CHARS_MAX;
-use crate::membership::upgrade::UPGRADE_FIRST;
-use crate::requests::caller::Caller;
 use crate::requests::context::{Freshness, with_index};
-use crate::requests::errors::ApiError;
 
 type Reply<T> = Result<Response<T>, Status>;
 

@@ -3,8 +3,11 @@
 
 use std::sync::Arc;
 
+use drydock_controller_hooks::host::errors::ApiError;
+use drydock_controller_hooks::host::leadership::Where;
 use drydock_model::arn::Scope;
-use drydock_proto::agent::{StartLogRead, StopLogRead, controller_message::Message};
+use drydock_proto::agent::controller_message::Message;
+use drydock_proto::agent::{StartLogRead, StopLogRead};
 use drydock_proto::control::control_client::ControlClient;
 use drydock_proto::control::{GetLogsRequest, LogLine};
 use drydock_proto::metadata::REGION_KEY;
@@ -18,9 +21,7 @@ use crate::leader::Leader;
 use crate::leader::logs::LogRead;
 use crate::limits::{LEADER_WAIT_MAX, LOG_START_MAX};
 use crate::membership::identity;
-use crate::membership::leadership::Where;
 use crate::membership::peers::link::connect_to_api;
-use crate::requests::errors::ApiError;
 
 /// Lines as a client gets them.
 pub(crate) type Lines = BoxStream<'static, Result<LogLine, Status>>;

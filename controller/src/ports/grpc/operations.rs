@@ -6,6 +6,10 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use bytes::Bytes;
+use drydock_controller_hooks::host::answers::Answer;
+use drydock_controller_hooks::host::caller::Caller;
+use drydock_controller_hooks::host::errors::{ApiError, EXCEPTION_KEY};
+use drydock_controller_hooks::{Client, restrictions};
 use drydock_kit::restrictions::OUTSIDE_MODEL;
 use drydock_kit::{AwsError, Query};
 use drydock_proto::Encoded;
@@ -26,11 +30,7 @@ use crate::core::Core;
 use crate::limits::{API_MESSAGE_BYTES_MAX, API_RESPONSE_BYTES_MAX};
 use crate::metrics::Face;
 use crate::ports::aws::shared::responses;
-use crate::requests::caller::Caller;
 use crate::requests::context::{Freshness, named_scope, with_index};
-use crate::requests::errors::{ApiError, EXCEPTION_KEY};
-use crate::requests::write::Answer;
-use crate::services::{Client, restrictions};
 
 /// Whether a path is that of one of ECS's own writes. Their work is small, unlike that of a long list or a template.
 pub(crate) fn is_ecs_write(path: &str) -> bool {
@@ -176,7 +176,7 @@ impl Handler {
 }
 
 /// Names the exception of what is refused before any code of ours sees it: a request that is too large, that is no protobuf, or
-/// whose operation doesn't exist. Every other refusal has its name from [`crate::requests::errors`].
+/// whose operation doesn't exist. Every other refusal has its name from [`drydock_controller_hooks::host::errors`].
 fn name_refusal(headers: &mut HeaderMap) {
     if headers.contains_key(EXCEPTION_KEY) {
         return;

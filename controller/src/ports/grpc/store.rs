@@ -5,6 +5,10 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use drydock_access::agents;
 use drydock_access::permissions::Permission;
+use drydock_controller_hooks::host::blobs::BlobError;
+use drydock_controller_hooks::host::caller::{Caller, Rights};
+use drydock_controller_hooks::host::errors::ApiError;
+use drydock_controller_hooks::storage::images::Repository;
 use drydock_model::registry;
 use drydock_proto::agent::store_server::Store;
 use drydock_proto::agent::{
@@ -18,12 +22,8 @@ use tonic::{Request, Response, Status, Streaming};
 
 use super::dumps;
 use crate::access::guard;
-use crate::blobs::BlobError;
 use crate::core::Core;
 use crate::limits::AGENT_BLOBS_MAX;
-use crate::requests::caller::{Caller, Rights};
-use crate::requests::errors::ApiError;
-use crate::services::storage::images::Repository;
 
 /// The service.
 pub(crate) struct StoreApi {

@@ -66,6 +66,7 @@ mod router;
 pub(crate) mod routes;
 mod target;
 mod usage;
+pub mod user;
 mod variables;
 pub(crate) mod volume;
 pub(crate) mod vpc;

@@ -6,6 +6,8 @@ use axum::http::request::Parts;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
 use drydock_access::permissions::Permission;
+use drydock_controller_hooks::host::caller::Caller;
+use drydock_controller_hooks::host::errors::ApiError;
 use drydock_dashboard::{Address, Page, Refusal, Screen};
 
 use super::super::connections::{is_encrypted, is_private};
@@ -13,8 +15,6 @@ use super::super::streams::{self, parameter};
 use super::super::{Port, body_of, logins};
 use super::{shown, undecided, with_headers};
 use crate::limits::{ACCESS_CHECK_EVERY, DASHBOARD_LOGIN_MS};
-use crate::requests::caller::Caller;
-use crate::requests::errors::ApiError;
 
 const PURPOSE: &str = "dashboard";
 const COOKIE: &str = "drydock-login=";

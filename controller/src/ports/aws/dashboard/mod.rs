@@ -13,6 +13,8 @@ use axum::body::Body;
 use axum::extract::Request;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
+use drydock_controller_hooks::host::caller::Caller;
+use drydock_controller_hooks::host::errors::ApiError;
 use drydock_dashboard::action::{self, Write};
 use drydock_dashboard::{ASSETS, Address, CONTENT_SECURITY_POLICY, Page, Refusal, Screen};
 use drydock_requests::Request as Operation;
@@ -23,8 +25,6 @@ use viewer::Viewer;
 
 use super::destination::Destination;
 use super::{Port, body_of};
-use crate::requests::caller::Caller;
-use crate::requests::errors::ApiError;
 
 const HTML: &str = "text/html; charset=utf-8";
 const EVENT_STREAM: &str = "text/event-stream";

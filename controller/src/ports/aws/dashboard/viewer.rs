@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use drydock_automation::metrics::Name;
+use drydock_controller_hooks::host::caller::Rights;
 use drydock_dashboard::logs::{LogRequest, Reading};
 use drydock_dashboard::{Address, Beside, Explains, Page, PageContext, Periods, Refusal, Screen, View, gather};
 use drydock_kit::{Millis, Query};
@@ -23,7 +24,6 @@ use crate::control::findings::{Examination, Reader};
 use crate::core::Core;
 use crate::limits::{DASHBOARD_LOG_COST, DASHBOARD_LOG_MAX, DASHBOARD_LOG_READS_MAX};
 use crate::ports::grpc::{edges, logs};
-use crate::requests::caller::Rights;
 
 /// Somebody who looks at a page.
 pub(super) struct Viewer {
@@ -196,7 +196,7 @@ async fn read(core: &Arc<Core>, mut reading: Reading, is_leaderless: bool, deadl
                 }
             }
             LogRequest::Group(request) => {
-                let page = crate::services::logs::search(core.host(), &scope, request).await?;
+                let page = drydock_controller_hooks::logs::search(core.host(), &scope, request).await?;
                 reading.push_events(&page.events, now);
                 if !page.searched_log_streams.is_empty() {
                     reading.note_gap("an agent that has some of the lines isn't responding".to_owned());

@@ -8,6 +8,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use axum::body::Body;
 use axum::http::{Method, StatusCode};
 use axum::response::Response;
+use drydock_controller_hooks::host::blobs::BlobError;
+use drydock_controller_hooks::storage::images::Repository;
 use drydock_storage::blobs::{BLOB_BYTES_MAX, Blob, FORGET_LAYER, KEEP_LAYER};
 use futures_util::{StreamExt as _, TryStreamExt as _};
 use serde_json::json;
@@ -17,10 +19,8 @@ use tokio::time::Instant;
 use super::super::request_id;
 use super::super::streams::{content_range, header, range};
 use super::{DIGEST, Refusal, RegistryRequest, answered};
-use crate::blobs::BlobError;
 use crate::blobs::folder::{Incoming, digits};
 use crate::limits::{LAYER_UPLOAD_IDLE_MAX, LAYER_UPLOADS_MAX};
-use crate::services::storage::images::Repository;
 
 /// An upload with the time of its last request; `None` once it has ended. A request holds the lock while it runs, so that the next one
 /// waits and then learns how many bytes arrived.

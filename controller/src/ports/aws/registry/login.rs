@@ -7,6 +7,8 @@ use axum::http::request::Parts;
 use axum::http::{HeaderMap, StatusCode};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use drydock_controller_hooks::host::caller::{Caller, Rights};
+use drydock_controller_hooks::host::errors::ApiError;
 use drydock_state::Millis;
 use drydock_state::command::SCHEMA_CALLS;
 use drydock_storage::blobs::KEEP_ADDRESS;
@@ -20,8 +22,6 @@ use super::super::{Port, logins};
 use super::Refusal;
 use crate::core::Core;
 use crate::limits::{REGISTRY_ADDRESS_BYTES_MAX, REGISTRY_LOGIN_MS};
-use crate::requests::caller::{Caller, Rights};
-use crate::requests::errors::ApiError;
 
 /// Everybody's name at ECR.
 const USER: &str = "AWS";

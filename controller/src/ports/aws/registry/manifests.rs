@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use axum::body::{Body, to_bytes};
 use axum::http::StatusCode;
 use axum::response::Response;
+use drydock_controller_hooks::storage::images::image_id;
 use drydock_kit::hex;
 use drydock_storage::blobs::MANIFEST_BYTES_MAX;
 use serde_json::{Value, json};
@@ -12,7 +13,6 @@ use sha2::{Digest as _, Sha256};
 
 use super::super::streams::header;
 use super::{DIGEST, Refusal, RegistryRequest, answered, login};
-use crate::services::storage::images::image_id;
 
 const INDEX: &str = "application/vnd.oci.image.index.v1+json";
 

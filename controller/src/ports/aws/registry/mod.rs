@@ -12,6 +12,7 @@ use axum::http::request::Parts;
 use axum::http::{HeaderName, HeaderValue, StatusCode};
 use axum::response::{IntoResponse as _, Response};
 use drydock_access::permissions::Permission;
+use drydock_controller_hooks::storage::images::Repository;
 pub(crate) use layers::Uploads;
 pub(super) use login::completed;
 use refusal::Refusal;
@@ -21,7 +22,6 @@ use tokio::time::Instant;
 use super::Port;
 use super::passage::Upload;
 use crate::metrics::Face;
-use crate::services::storage::images::Repository;
 
 /// What all its requests are counted as.
 const COUNTED: &str = "Registry";

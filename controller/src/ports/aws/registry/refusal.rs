@@ -2,10 +2,9 @@
 
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
+use drydock_controller_hooks::host::blobs::BlobError;
+use drydock_controller_hooks::host::errors::ApiError;
 use serde_json::json;
-
-use crate::blobs::BlobError;
-use crate::requests::errors::ApiError;
 
 /// What ECR's exceptions are called here.
 const CODES: [(&str, StatusCode, &str); 8] = [

@@ -7,6 +7,7 @@ use axum::body::Body;
 use axum::http::HeaderValue;
 use axum::http::request::Parts;
 use axum::response::Response;
+use drydock_controller_hooks::host::caller::Caller;
 use drydock_protocols::{Model, NO_WIRE, Protocol};
 use drydock_storage::blobs::{TAG_BUCKET, UNTAG_BUCKET};
 use serde_json::{Value, json};
@@ -17,7 +18,6 @@ use super::super::passage::Upload;
 use super::super::{Port, body_of, recorded, rendered, request_id};
 use super::{S3, caller, members, refused};
 use crate::metrics::{Face, UNKNOWN};
-use crate::requests::caller::Caller;
 
 /// This part of AWS's model of the service, in the form of a `wire.txt`.
 const WIRE: &str = "\

@@ -3,6 +3,7 @@
 use std::ops::Range;
 use std::pin::pin;
 
+use drydock_controller_hooks::storage::buckets::{invalid_argument, precondition_failed};
 use futures_util::TryStreamExt as _;
 use percent_encoding::percent_decode_str;
 use serde_json::{Value, json};
@@ -13,7 +14,6 @@ use super::checksum::{DEFAULT_ALGORITHM, checksums};
 use super::objects::{blobs, came_in_parts, keep, tolerate, unchanged_by};
 use super::payload::Payload;
 use super::{Call, refused};
-use crate::services::storage::buckets::{invalid_argument, precondition_failed};
 
 const SOURCE_HEADER: &str = "x-amz-copy-source";
 

@@ -3,11 +3,12 @@
 //! S3 itself carries out any request, and leaves CORS to the browser. That isn't enough here: an open cluster can't verify signatures,
 //! so any page could forge one and post a form.
 
-use crate::services::storage::buckets::{self, CorsRule};
 use axum::body::Body;
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderValue, Method};
 use axum::response::Response;
+use drydock_controller_hooks::storage::buckets;
+use drydock_controller_hooks::storage::buckets::CorsRule;
 use drydock_kit::Query;
 use drydock_model::browsers::Way;
 

@@ -1,6 +1,7 @@
 //! The fields of requests and responses in which S3 departs from its model, or which only the port can write.
 
 use aws_smithy_types::date_time::{DateTime, Format};
+use drydock_controller_hooks::storage::buckets;
 use drydock_kit::Query;
 use drydock_model::error::ExceptionName;
 use drydock_protocols::{Misfit, Model};
@@ -10,7 +11,6 @@ use serde_json::{Map, Value, json};
 use super::super::failure::Failure;
 use super::super::streams::header;
 use super::{Call, Port, metadata};
-use crate::services::storage::buckets;
 
 /// The query without the numbers that are empty, which S3 treats as absent.
 pub(super) fn query(sent: &str) -> String {

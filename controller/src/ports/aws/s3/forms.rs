@@ -8,6 +8,7 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue, Uri};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
+use drydock_controller_hooks::host::caller::Caller;
 use drydock_kit::blobs::BLOB_BYTES_MAX;
 use drydock_kit::resources::{items, text};
 use drydock_protocols::{Answer, Protocol, Sent};
@@ -24,7 +25,6 @@ use super::form_data::{Fields, FormData};
 use super::payload::Payload;
 use super::presigned::{Claim, ESCAPED, TOKEN};
 use super::{Call, fields, form_policy, objects, refused, route};
-use crate::requests::caller::Caller;
 
 const OPERATION: &str = "PutObject";
 /// The fields beside `x-amz-…` that are stored as the object's headers.
@@ -142,7 +142,7 @@ fn tags_as_query(service: &'static Service, xml: &str) -> Result<String, Failure
     let sent = Sent { path: "/bucket/key", body: xml.as_bytes(), ..Sent::default() };
     let document = Protocol::RestXml.read(service.model(), "PutObjectTagging", &sent).ok();
     let request = document.and_then(|document| serde_json::from_slice::<Value>(&document).ok());
-    let request = request.ok_or_else(crate::services::storage::buckets::malformed)?;
+    let request = request.ok_or_else(drydock_controller_hooks::storage::buckets::malformed)?;
     let pairs = items(&request["Tagging"]["TagSet"])
         .iter()
         .map(|tag| ["Key", "Value"].map(|part| escaped(&text(&tag[part]))).join("="));

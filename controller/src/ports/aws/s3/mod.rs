@@ -24,6 +24,11 @@ use axum::http::{HeaderValue, Method, header};
 use axum::response::Response;
 pub(super) use cors::{FromPage, admits_page};
 use drydock_access::permissions::Permission;
+use drydock_controller_hooks::host::blobs::{BlobError, Kept};
+use drydock_controller_hooks::host::caller::Caller;
+use drydock_controller_hooks::host::errors::ApiError;
+use drydock_controller_hooks::storage::buckets;
+use drydock_controller_hooks::storage::buckets::Requester;
 use drydock_kit::Query;
 use drydock_model::error::{AwsError, ExceptionName};
 use drydock_protocols::{Answer, Model, Protocol, Sent};
@@ -36,11 +41,7 @@ use super::passage::{Interrupted, Upload};
 use super::services::{self, Service};
 use super::signature::Payload;
 use super::{Port, body_of, recorded, rendered, request_id, streams};
-use crate::blobs::{BlobError, Kept};
 use crate::metrics::{Face, UNKNOWN};
-use crate::requests::caller::Caller;
-use crate::requests::errors::ApiError;
-use crate::services::storage::buckets::{self, Requester};
 
 const S3: &str = "s3";
 /// The exception of a controller whose disk is full.

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use drydock_controller_hooks::storage::buckets::invalid_part;
 use serde_json::{Value, json};
 
 use super::super::failure::Failure;
@@ -10,7 +11,6 @@ use super::checksum::{DEFAULT_ALGORITHM, checksums, composite, full_object};
 use super::objects::{invalid_request, tolerate};
 use super::payload::{Payload, etag_of_parts};
 use super::{Call, refused};
-use crate::services::storage::buckets::invalid_part;
 
 /// Parts of the largest object, if all have the least size that S3 allows, and the last is empty.
 const PARTS_MAX: usize = 1_025;

@@ -7,6 +7,8 @@ use axum::body::Body;
 use axum::http::{HeaderName, HeaderValue, StatusCode};
 use axum::response::Response;
 use bytes::Bytes;
+use drydock_controller_hooks::host::blobs::BlobError;
+use drydock_controller_hooks::storage::buckets::{TRANSFER, invalid_argument, precondition_failed};
 use drydock_kit::AwsError;
 use drydock_kit::blobs::{BLOB_BYTES_MAX, Blob};
 use futures_util::{Stream, StreamExt as _, TryStreamExt as _};
@@ -19,8 +21,6 @@ use super::super::streams::{self, content_range, header};
 use super::checksum::{DEFAULT_ALGORITHM, checksums};
 use super::payload::Payload;
 use super::{Call, fields, multipart, refused};
-use crate::blobs::BlobError;
-use crate::services::storage::buckets::{TRANSFER, invalid_argument, precondition_failed};
 
 /// The headers of an answer that its request can set, by `ResponseContentType` and so on.
 const OVERRIDDEN: [&str; 6] =

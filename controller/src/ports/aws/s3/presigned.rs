@@ -6,10 +6,11 @@
 use std::collections::BTreeSet;
 use std::time::SystemTime;
 
-use crate::services::storage::buckets::PRESIGNED_URL;
 use axum::http::request::Parts;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use drydock_controller_hooks::host::caller::Caller;
+use drydock_controller_hooks::storage::buckets::PRESIGNED_URL;
 use drydock_kit::{AwsError, Millis, hex, refused, timestamp};
 use hmac::{Hmac, KeyInit as _, Mac as _};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, percent_encode, utf8_percent_encode};
@@ -21,7 +22,6 @@ use super::super::streams::header;
 use super::super::{Port, scope, signature};
 use super::{S3, SIGNED, route};
 use crate::limits::AWS_SIGNATURE_SKEW_MAX;
-use crate::requests::caller::Caller;
 
 /// The characters that S3 escapes in a parameter, and in a path.
 pub(super) const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'~');

@@ -21,6 +21,8 @@ use axum::response::{IntoResponse as _, Response};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use channel::{Channel, ClientMessage, SessionType, Stamp};
+use drydock_controller_hooks::host::caller::Caller;
+use drydock_controller_hooks::host::errors::ApiError;
 use drydock_model::error::AwsError;
 use drydock_model::requests;
 use drydock_proto::control::exec_input::Item as In;
@@ -47,8 +49,6 @@ use crate::limits::{
 };
 use crate::membership::identity;
 use crate::ports::grpc::exec;
-use crate::requests::caller::Caller;
-use crate::requests::errors::ApiError;
 
 /// Where sessions are, below the controller's URL for AWS's clients.
 pub(super) const PATH: &str = "/v1/data-channel/{session}";
@@ -353,7 +353,7 @@ impl Core {
         requests::tasks::execute_command(request)?;
         let query = Query::new(state, &caller.scope);
         let place = query.exec_place(request.cluster.as_deref(), request.task(), request.container.as_deref())?;
-        crate::like_aws::check_exec(state, &caller.scope, &place)?;
+        drydock_controller_hooks::like_aws::check_exec(state, &caller.scope, &place)?;
         let command = command(request.command());
         let command = command.ok_or_else(|| AwsError::invalid_parameter("The command can't be split into words."))?;
         let session = self.issue_session(caller, &place, command, SessionType::Terminal)?;

@@ -2,6 +2,8 @@
 
 use drydock_access::permissions::Permission;
 use drydock_access::session_target::SessionTarget;
+use drydock_controller_hooks::host::caller::{Caller, Rights};
+use drydock_controller_hooks::host::errors::ApiError;
 use drydock_kit::{AwsError, Scope, State, refused};
 use drydock_model::arn::{partition, short_name};
 use drydock_proto::control::{ExecCommand, ExecConnection};
@@ -13,8 +15,6 @@ use drydock_state::query::{ExecPlace, Query};
 
 use super::channel::SessionType;
 use crate::core::Core;
-use crate::requests::caller::{Caller, Rights};
-use crate::requests::errors::ApiError;
 
 const SHELL: &str = "SSM-SessionManagerRunShell";
 /// AWS's session documents, with their parameters.
@@ -82,7 +82,7 @@ fn locate(state: &State, scope: &Scope, target: &str) -> Result<ExecPlace, AwsEr
     let container = containers.find(|container| container.runtime_id() == target.runtime_id);
     let container = container.ok_or_else(|| AwsError::validation("The cluster has no such task or container."))?;
     let place = query.exec_place(Some(target.cluster), target.task, Some(container.name()))?;
-    crate::like_aws::check_exec(state, scope, &place)?;
+    drydock_controller_hooks::like_aws::check_exec(state, scope, &place)?;
     Ok(place)
 }
 

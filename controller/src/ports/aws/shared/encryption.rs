@@ -5,6 +5,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use axum::http::Version;
+use drydock_controller_hooks::elb::root_certificate;
+use drydock_controller_hooks::http::tls_config;
 use drydock_model::published::Directory;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, ServerName};
@@ -14,8 +16,6 @@ use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
 use crate::core::Core;
-use crate::services::elb::root_certificate;
-use crate::services::http::tls_config;
 
 /// The wait for an edge's handshake. Then the request fails.
 const HANDSHAKE_MAX: Duration = Duration::from_secs(10);

@@ -14,6 +14,8 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use drydock_controller_hooks::elb;
+use drydock_controller_hooks::host::view::Version;
 use drydock_model::published::{Directory, Listener, Reader, TASK_ENDPOINT, split_authority};
 use drydock_proto::control::Edge;
 use tokio::net::TcpStream;
@@ -22,8 +24,6 @@ use tokio::time::Instant;
 use crate::config::{AwsPort, Published};
 use crate::core::Core;
 use crate::ports::grpc::edges;
-use crate::replica::view::Version;
-use crate::services::elb;
 
 /// The wait for an edge to open a new listener, or to come back. Then the request fails.
 const OPENING_MAX: Duration = Duration::from_secs(3);

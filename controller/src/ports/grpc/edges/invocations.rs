@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use drydock_controller_hooks::lambda;
 use drydock_proto::edge::{InvokeFunctionRequest, InvokeFunctionResponse};
 use futures_util::stream::{BoxStream, StreamExt as _, try_unfold};
 use tokio_util::sync::CancellationToken;
@@ -9,7 +10,6 @@ use tonic::{Status, Streaming};
 
 use crate::access::connections::Remote;
 use crate::core::Core;
-use crate::services::lambda;
 
 /// A stream on which an edge sends one invocation at a time.
 pub(super) struct InvocationStream {

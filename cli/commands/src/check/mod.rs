@@ -1,0 +1,206 @@
+//! `drydock check`: what fails here, and what would fail on AWS.
+
+mod formats;
+mod offline;
+mod path;
+
+use std::time::Duration;
+
+use clap::{Args, Subcommand};
+use drydock_check::dismissal;
+use drydock_client::client::{Client, Kind};
+use drydock_client::context::Context;
+use drydock_client::failure::{EXIT_WAIT, Failure};
+use drydock_client::ids;
+use drydock_client::output::Screen;
+use drydock_client::output::reminder::Reminder;
+use drydock_proto::control::{
+    CheckRequest, CheckResponse, DismissFindingRequest, Dismissal, Finding, RestoreFindingRequest,
+};
+use drydock_words::findings::{counts, is_failure};
+use drydock_words::short::times;
+use formats::ReportFormat;
+pub use formats::painted;
+use offline::Templates;
+use tonic::Code;
+
+/// The wait for the findings. A check analyses every application, which takes a busy controller much longer than other reads.
+const CHECK_MAX: Duration = Duration::from_secs(60);
+
+/// Arguments of the command.
+#[derive(Debug, Args)]
+#[command(args_conflicts_with_subcommands = true)]
+pub struct Arguments {
+    #[command(subcommand)]
+    verb: Option<Verb>,
+    #[command(flatten)]
+    templates: Templates,
+    /// Shows only the findings that concern this service of the running cluster.
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["files", "cdk"])]
+    service: Option<String>,
+    /// Shows only the findings that concern this task.
+    #[arg(long, value_name = "ID", conflicts_with_all = ["files", "cdk"])]
+    task: Option<String>,
+    /// Dismisses a finding for this run. RESOURCE is a name, a logical id, an id or an ARN. Can be repeated.
+    #[arg(long, value_name = "NAME:RESOURCE", value_parser = parse_dismissal)]
+    dismiss: Vec<Dismissal>,
+    /// The format of the report [default: text, or the format of --output].
+    #[arg(long, value_enum)]
+    format: Option<ReportFormat>,
+}
+
+#[derive(Debug, Subcommand)]
+enum Verb {
+    /// Follows a connection as AWS would, and shows each hop. Exits with 4 if a hop blocks.
+    Path(Box<path::Arguments>),
+    /// Dismisses a finding in the running cluster, until it is restored.
+    Dismiss {
+        /// The finding's name, and its resource's name, logical id, id or ARN.
+        #[arg(value_name = "NAME:RESOURCE", value_parser = parse_dismissal)]
+        finding: Dismissal,
+    },
+    /// Removes a dismissal. `drydock check --wide` lists the dismissals.
+    Restore {
+        /// The finding, as it was dismissed.
+        #[arg(value_name = "NAME:RESOURCE", value_parser = parse_dismissal)]
+        finding: Dismissal,
+    },
+}
+
+/// The options of the commands that end with a check.
+#[derive(Debug, Args)]
+pub struct Gate {
+    /// Exits with 4 if a finding says that something fails here or would fail on AWS.
+    #[arg(long)]
+    pub fail_on_findings: bool,
+    /// Dismisses a finding for this run. Can be repeated.
+    #[arg(long, value_name = "NAME:RESOURCE", value_parser = parse_dismissal)]
+    pub dismiss: Vec<Dismissal>,
+}
+
+impl Gate {
+    /// Fails if the user has asked for that, and a finding is a failure.
+    pub fn admit(&self, findings: &[Finding]) -> Result<(), Failure> {
+        let failures: Vec<Finding> = findings.iter().filter(|finding| is_failure(finding)).cloned().collect();
+        if failures.is_empty() || !self.fail_on_findings {
+            return Ok(());
+        }
+        Err(Failure::Wait(format!("the check has failed: {}", counts(&failures))))
+    }
+}
+
+fn parse_dismissal(text: &str) -> Result<Dismissal, String> {
+    let (name, resource) = text.split_once(':').ok_or("write NAME:RESOURCE, such as no-route:PrivateRoutes")?;
+    let parsed = Dismissal { name: name.to_owned(), resource: resource.to_owned() };
+    dismissal::validate(&parsed)?;
+    Ok(parsed)
+}
+
+impl Arguments {
+    /// Whether the command examines templates, and so needs no cluster.
+    #[must_use]
+    pub fn is_offline(&self) -> bool {
+        self.given_templates().is_given()
+    }
+
+    fn given_templates(&self) -> &Templates {
+        if let Some(Verb::Path(path)) = &self.verb { &path.templates } else { &self.templates }
+    }
+}
+
+/// Runs the command on templates.
+///
+/// # Errors
+/// A template is wrong, or something would fail on AWS.
+pub fn run_offline(context: &Context, arguments: &Arguments) -> Result<(), Failure> {
+    let screen = &context.screen;
+    let deployed = arguments.given_templates().deploy(context)?;
+    if let Some(Verb::Path(path)) = &arguments.verb {
+        return path::in_templates(path, &deployed, screen);
+    }
+    let mut findings = deployed.findings();
+    dismissal::apply(&arguments.dismiss, &mut findings);
+    let examined_resources = u32::try_from(deployed.resource_count()).unwrap_or(u32::MAX);
+    report(arguments, &CheckResponse { findings, examined_resources, ..CheckResponse::default() }, screen)
+}
+
+/// Runs the command on a cluster.
+///
+/// # Errors
+/// Those of the calls, or something fails or would fail on AWS.
+pub async fn run(context: &Context, arguments: Arguments) -> Result<(), Failure> {
+    let result = match &arguments.verb {
+        None => check(context, &arguments).await,
+        Some(Verb::Path(path)) => path::in_cluster(path, context).await,
+        Some(Verb::Dismiss { finding }) => dismiss(context, finding).await,
+        Some(Verb::Restore { finding }) => restore(context, finding).await,
+    };
+    match result {
+        Err(Failure::Refused { code: Code::Unimplemented, .. }) => Err(too_old()),
+        result => result,
+    }
+}
+
+/// The error for a cluster whose release has no checks.
+pub fn too_old() -> Failure {
+    Failure::Other(
+        "the controller is too old to have findings: upgrade it, or use `drydock check -f TEMPLATE`".to_owned(),
+    )
+}
+
+/// Check. `None` if the controller is too old to have findings.
+pub async fn ask(client: &Client, request: CheckRequest) -> Result<Option<CheckResponse>, Failure> {
+    let _reminder = Reminder::start("the findings");
+    client.for_slow_answer(CHECK_MAX).ask(Kind::Read, request).await.map(Some).or_else(Failure::unless_unimplemented)
+}
+
+async fn check(context: &Context, arguments: &Arguments) -> Result<(), Failure> {
+    let task = match &arguments.task {
+        Some(task) => ids::task(context, task).await?,
+        None => String::new(),
+    };
+    let request = CheckRequest {
+        region: context.client.region().unwrap_or_default().to_owned(),
+        cluster: if context.cluster_is_named { context.cluster.clone() } else { String::new() },
+        service: arguments.service.clone().unwrap_or_default(),
+        task,
+        stack: arguments.templates.stack.clone().unwrap_or_default(),
+        allow_stale: false,
+        dismissals: arguments.dismiss.clone(),
+    };
+    let response = ask(&context.client, request).await?.ok_or_else(too_old)?;
+    report(arguments, &response, &context.screen)
+}
+
+fn report(arguments: &Arguments, response: &CheckResponse, screen: &Screen) -> Result<(), Failure> {
+    for wanted in &arguments.dismiss {
+        if response.omitted_findings == 0
+            && !response.findings.iter().any(|finding| dismissal::matches(wanted, finding))
+        {
+            screen.note(&format!("note: --dismiss {}:{} matches no finding.", wanted.name, wanted.resource));
+        }
+    }
+    conclude(formats::show(response, arguments.format, screen), response.findings.iter().any(is_failure))
+}
+
+/// A reader who closes the output early, as `head` does, still gets the verdict as the exit code.
+fn conclude(printed: Result<(), Failure>, has_failed: bool) -> Result<(), Failure> {
+    match printed {
+        Ok(()) | Err(Failure::OutputClosed) if has_failed => Err(Failure::Ended(EXIT_WAIT)),
+        printed => printed,
+    }
+}
+
+async fn dismiss(context: &Context, finding: &Dismissal) -> Result<(), Failure> {
+    let response =
+        context.client.ask(Kind::Idempotent, DismissFindingRequest { dismissal: Some(finding.clone()) }).await?;
+    context.screen.answer_line(&response, || {
+        let matched = times(response.matched_findings, "finding");
+        format!("dismissed {}:{}, which matches {matched} now", finding.name, finding.resource)
+    })
+}
+
+async fn restore(context: &Context, finding: &Dismissal) -> Result<(), Failure> {
+    let response = context.client.ask(Kind::Once, RestoreFindingRequest { dismissal: Some(finding.clone()) }).await?;
+    context.screen.answer_line(&response, || format!("restored {}:{}", finding.name, finding.resource))
+}

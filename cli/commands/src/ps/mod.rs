@@ -1,0 +1,212 @@
+//! `drydock ps`: the services, standalone tasks, databases and functions of all clusters and regions.
+
+pub mod rows;
+
+use clap::Args;
+use drydock_client::client::Kind;
+use drydock_client::context::Context;
+use drydock_client::failure::Failure;
+use drydock_client::output::reminder::waiting_for;
+use drydock_client::output::words::{family_of, name_of};
+use drydock_client::output::{Format, print};
+use drydock_client::pages;
+use drydock_model::local;
+use drydock_proto::control::{ListLocalProjectsRequest, ListenerPlace, LocalProject, Location};
+use drydock_proto::ecs::{DesiredStatus, ListServicesRequest, ListTasksRequest, Service, Task};
+use drydock_words::address::with_published_urls;
+use rows::Row;
+
+use super::status::unless_deleted;
+use super::{daemon, database, edge, functions, places, service_traffic, task, task_definition};
+
+/// The tasks of a cluster that are searched for standalone tasks. A note says if there are more.
+const TASKS_MAX: usize = 2_000;
+
+/// Arguments of the command.
+#[derive(Debug, Args)]
+pub struct Arguments {
+    /// Also lists the standalone tasks that stopped in the last hour.
+    #[arg(short, long)]
+    all: bool,
+}
+
+/// Runs the command.
+///
+/// # Errors
+/// The clusters can't be listed.
+pub async fn run(context: &Context, arguments: Arguments) -> Result<(), Failure> {
+    let rows = waiting_for("the lists of services and tasks", Box::pin(all_rows(context, &arguments))).await?;
+    if context.screen.format != Format::Table {
+        return context.screen.document(&rows);
+    }
+    if rows.is_empty() && context.screen.is_for_people() {
+        return context.screen.line("Nothing is running. `drydock dev` starts the project in this folder.");
+    }
+    print(&rows::table(&rows, "NAME", context.screen.room()).render(context.screen.has_colour()))
+}
+
+async fn all_rows(context: &Context, arguments: &Arguments) -> Result<Vec<Row>, Failure> {
+    let clusters = places::clusters(context).await?;
+    let mut details = Details::with_listeners(context).await;
+    let projects = context.client.ask(Kind::Read, ListLocalProjectsRequest {}).await;
+    details.projects = optional(context, "local overrides", projects).projects;
+    let mut rows = Vec::new();
+    for place in &clusters {
+        let listing = details.cluster_rows(&places::enter(context, place)?, place, arguments.all).await;
+        match unless_deleted(listing) {
+            Err(failure) if failure.is_denial() => {
+                context.screen.note(&format!("note: cluster {} isn't shown: {failure}", place.cluster));
+            }
+            listing => rows.extend(listing?.into_iter().flatten()),
+        }
+    }
+    // These belong to no cluster.
+    if !context.cluster_is_named {
+        rows.extend(optional(context, "databases", database_rows(context).await));
+        rows.extend(optional(context, "functions", details.function_rows(context).await));
+    }
+    Ok(rows)
+}
+
+/// A part of the list that an older controller may lack, or that the user may not be allowed to read.
+fn optional<T: Default>(context: &Context, part: &str, result: Result<T, Failure>) -> T {
+    result.or_else(Failure::unless_unimplemented).unwrap_or_else(|failure| {
+        context.screen.note(&format!("note: {part} aren't shown: {failure}"));
+        T::default()
+    })
+}
+
+async fn database_rows(context: &Context) -> Result<Vec<Row>, Failure> {
+    let row = |database: database::Database| Row {
+        kind: if database.kind.starts_with("DB") { "database" } else { "cache" },
+        urls: Vec::from_iter(Some(database.endpoint).filter(|endpoint| !endpoint.is_empty())),
+        name: database.name,
+        state: database.status,
+        region: database.region,
+        ..Row::default()
+    };
+    Ok(database::servers(context).await?.into_iter().map(row).collect())
+}
+
+/// What is read once for all rows.
+pub(super) struct Details {
+    listeners: Vec<ListenerPlace>,
+    projects: Vec<LocalProject>,
+}
+
+impl Details {
+    pub(super) async fn with_listeners(context: &Context) -> Self {
+        Self {
+            listeners: optional(context, "the ports of listeners", edge::places(context).await),
+            projects: Vec::new(),
+        }
+    }
+
+    pub(super) async fn service_row(&self, context: &Context, place: &Location, service: &Service) -> Row {
+        let routes = service_traffic::routes_to(context, service, &self.listeners).await;
+        let mut urls = Vec::new();
+        for route in optional(context, &format!("the URLs of {}", service.service_name()), routes) {
+            if !urls.contains(&route.address) {
+                urls.push(route.address);
+            }
+        }
+        Row::of_service(service, place, urls)
+    }
+
+    async fn cluster_rows(&self, context: &Context, place: &Location, with_stopped: bool) -> Result<Vec<Row>, Failure> {
+        let request = ListServicesRequest { cluster: context.in_cluster(), ..Default::default() };
+        let arns = pages::service_arns(&context.client, request).await?;
+        let (services, _) = pages::services(&context.client, &context.cluster, &arns).await?;
+        let tasks = tasks(context, with_stopped).await?;
+        let mut rows = Vec::new();
+        for service in &services {
+            let mut row = self.service_row(context, place, service).await;
+            row.local_overrides = self.overrides(context, service.task_definition(), Some(&row.name)).await;
+            if row.urls.is_empty() {
+                let group = format!("service:{}", row.name);
+                row.urls.extend(tasks.iter().filter(|task| task.group() == group).find_map(address));
+            }
+            rows.push(row);
+        }
+        for task in tasks.iter().filter(|task| !task.group().starts_with("service:")) {
+            let definition = task.task_definition_arn();
+            let lender = local::service_of_group(task.group());
+            let (kind, name, local_overrides) = match task.group().strip_prefix(daemon::GROUP_PREFIX) {
+                Some(name) => ("daemon", name, Vec::new()),
+                None => {
+                    let name = if lender.is_some() { task.group() } else { family_of(definition) };
+                    ("task", name, self.overrides(context, definition, lender).await)
+                }
+            };
+            rows.push(Row {
+                name: name.to_owned(),
+                kind,
+                state: task.last_status().to_lowercase(),
+                region: place.region.clone(),
+                cluster: place.cluster.clone(),
+                task_id: Some(name_of(task.task_arn()).to_owned()),
+                local_overrides,
+                urls: Vec::from_iter(address(task)),
+                ..Row::default()
+            });
+        }
+        rows.sort_by(|first, second| (first.kind, &first.name).cmp(&(second.kind, &second.name)));
+        Ok(rows)
+    }
+
+    async fn overrides(&self, context: &Context, definition_arn: &str, service: Option<&str>) -> Vec<&'static str> {
+        let owners = local::owners(&self.projects, family_of(definition_arn));
+        if owners.is_empty() || definition_arn.is_empty() {
+            return Vec::new();
+        }
+        let definition = task_definition::found(context, definition_arn.to_owned()).await;
+        let definition = optional(context, &format!("the overrides of {}", name_of(definition_arn)), definition);
+        let changes = local::overrides(owners.iter().flat_map(|project| &project.rules), &definition, service);
+        let kinds = [
+            ("image", changes.values().any(|change| !change.image.is_empty())),
+            ("command", changes.values().any(|change| !change.command.is_empty())),
+            ("variables", changes.values().any(|change| !change.environment.is_empty())),
+            ("mounts", changes.values().any(|change| !change.mounts.is_empty())),
+        ];
+        kinds.into_iter().filter_map(|(kind, is_changed)| is_changed.then_some(kind)).collect()
+    }
+
+    async fn function_rows(&self, context: &Context) -> Result<Vec<Row>, Failure> {
+        let mut rows = Vec::new();
+        for function in functions::all(context).await? {
+            let details = tokio::try_join!(function.state(), function.urls());
+            let (state, urls) = optional(context, &format!("the details of {}", function.name), details);
+            let urls = urls.iter().map(|url| with_published_urls(url, &self.listeners)).collect();
+            rows.push(Row {
+                name: function.name,
+                kind: "function",
+                state,
+                region: function.region,
+                urls,
+                ..Row::default()
+            });
+        }
+        Ok(rows)
+    }
+}
+
+fn address(task: &Task) -> Option<String> {
+    Some(task::address(task)).filter(|address| !address.is_empty() && task.last_status() == "RUNNING")
+}
+
+async fn tasks(context: &Context, with_stopped: bool) -> Result<Vec<Task>, Failure> {
+    let mut request = ListTasksRequest { cluster: context.in_cluster(), ..Default::default() };
+    let mut arns = pages::task_arns(&context.client, request.clone()).await?;
+    if with_stopped {
+        request.set_desired_status(DesiredStatus::Stopped);
+        arns.extend(pages::task_arns(&context.client, request).await?);
+    }
+    if arns.len() > TASKS_MAX {
+        let cluster = &context.cluster;
+        context
+            .screen
+            .note(&format!("note: only {TASKS_MAX} tasks of cluster {cluster} were read; `drydock task list` has all"));
+        arns.truncate(TASKS_MAX);
+    }
+    Ok(pages::tasks(&context.client, &context.cluster, &arns).await?.0)
+}

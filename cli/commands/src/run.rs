@@ -1,0 +1,272 @@
+//! `drydock run`: runs a command in a new task that has a service's settings.
+
+use std::time::{Duration, Instant};
+
+use clap::Args;
+use drydock_client::client::{Kind, client_token};
+use drydock_client::context::Context;
+use drydock_client::failure::{EXIT_INTERRUPTED, Failure};
+use drydock_client::locate::{Located, Subject, locate};
+use drydock_client::output::live::Progress;
+use drydock_client::output::reminder::Reminder;
+use drydock_client::output::words::short_id;
+use drydock_client::pages;
+use drydock_client::runtime::stop_signal;
+use drydock_model::local::{RUN_GROUP_PREFIX, main_container};
+use drydock_proto::ecs::{
+    ContainerDefinition, ContainerOverride, KeyValuePair, PropagateTags, RunTaskRequest, Service, StopTaskRequest,
+    Task, TaskDefinition, TaskOverride,
+};
+
+use super::volume_flags::VolumeFlags;
+use super::{explain, logs, places, task_definition, wait};
+
+/// The wait for the container to start. Then the task is stopped. The command itself may take any time.
+const START_MAX: Duration = Duration::from_secs(600);
+/// The wait for an interrupted task to stop, and for controllers during an outage.
+const PATIENCE: Duration = Duration::from_secs(180);
+/// The exit code if the output's reader has gone, as shells report SIGPIPE. The command was cut short, so it must not be 0.
+const EXIT_BROKEN_PIPE: u8 = 141;
+/// The length of a simulated container's runtimeId. Docker's ids have 64 digits.
+const SIMULATED_ID_CHARS: usize = 32;
+/// A simulated container without this label never exits.
+const SIMULATED_RUN_TIME: &str = "drydock.sim/run-for-ms";
+
+/// Arguments of the command.
+#[derive(Debug, Default, Args)]
+pub struct Arguments {
+    /// The service whose task definition, network and launch settings the task gets: name or ARN.
+    service: String,
+    /// The container that runs the command [default: the one named like the service, or else the first essential one].
+    #[arg(long, value_name = "NAME")]
+    container: Option<String>,
+    /// A variable for the container; repeat for more. Without a value, it is copied from your environment.
+    #[arg(short, long, value_name = "NAME[=VALUE]", value_parser = variable)]
+    env: Vec<KeyValuePair>,
+    #[command(flatten)]
+    volume: VolumeFlags,
+    /// The command and its arguments [default: the container's own command].
+    #[arg(trailing_var_arg = true)]
+    command: Vec<String>,
+}
+
+pub(super) fn variable(text: &str) -> Result<KeyValuePair, String> {
+    let (name, value) = match text.split_once('=') {
+        Some(("", _)) => return Err("the variable needs a name".to_owned()),
+        Some((name, value)) => (name, value.to_owned()),
+        None => (text, std::env::var(text).map_err(|error| format!("{error}; write NAME=VALUE"))?),
+    };
+    Ok(KeyValuePair { name: Some(name.to_owned()), value: Some(value) })
+}
+
+/// Does what `drydock run SERVICE -- COMMAND` does.
+///
+/// # Errors
+/// As [`run`].
+pub async fn borrow_service(context: &Context, service: &str, command: &[String]) -> Result<(), Failure> {
+    run(context, Arguments { service: service.to_owned(), command: command.to_vec(), ..Arguments::default() }).await
+}
+
+/// Runs the command. From then on, SIGINT and SIGTERM no longer end the process by themselves.
+///
+/// # Errors
+/// [`Failure::Ended`] with the command's exit code, or the reason why the command didn't run.
+pub async fn run(context: &Context, arguments: Arguments) -> Result<(), Failure> {
+    let Located { context, hint } =
+        match places::of_arn(&arguments.service).filter(|place| places::includes(context, place)) {
+            Some(place) => Located { context: places::enter(context, &place)?, hint: None },
+            None => locate(context.clone(), Some(Subject::service(&arguments.service))).await?,
+        };
+    let service = find_service(&context, &arguments.service).await.map_err(|failure| failure.elsewhere(hint))?;
+    Box::pin(run_like(&context, &service, arguments)).await
+}
+
+pub(super) async fn find_service(context: &Context, name: &str) -> Result<Service, Failure> {
+    let (services, failures) = pages::services(&context.client, &context.cluster, &[name.to_owned()]).await?;
+    context.none_failed(&failures)?;
+    let service = services.into_iter().find(|service| service.status() == "ACTIVE");
+    service.ok_or_else(|| Failure::Missing { noun: "service".to_owned(), name: name.to_owned() })
+}
+
+async fn run_like(context: &Context, service: &Service, arguments: Arguments) -> Result<(), Failure> {
+    let mut request = request_like(service)?;
+    let definition = task_definition::found(context, request.task_definition().to_owned()).await?;
+    let container = choose_container(&definition, service, arguments.container.as_deref())?;
+    if let Some(volume) = arguments.volume.of_task(context).await? {
+        request.volume_configurations = vec![volume];
+    }
+    let change = ContainerOverride {
+        name: container.name.clone(),
+        command: arguments.command,
+        environment: arguments.env,
+        ..Default::default()
+    };
+    request.cluster = context.in_cluster();
+    request.overrides = Some(TaskOverride { container_overrides: vec![change], ..Default::default() });
+    let mut meshes =
+        service.deployments.iter().filter_map(|deployment| deployment.service_connect_configuration.as_ref());
+    if meshes.any(|mesh| mesh.enabled()) {
+        context.screen.note("note: as on ECS, a standalone task can't use the names of Service Connect");
+    }
+    // Registered before the task exists, so that an early Ctrl-C stops it too.
+    let interruption = stop_signal();
+    let response = context.client.ask(Kind::Idempotent, request.clone()).await?;
+    let Some(arn) = response.tasks.first().map(Task::task_arn) else {
+        explain::unplaced(context, request, 1).await;
+        context.none_failed(&response.failures)?;
+        return Err(Failure::Partly("the task couldn't be placed".to_owned()));
+    };
+    let job = Job { context, arn, container };
+    let outcome = tokio::select! {
+        outcome = Box::pin(job.attend()) => outcome,
+        () = interruption => return job.interrupt().await,
+    };
+    // ECS stops the task by itself only if an essential container has exited.
+    if outcome.is_err() || container.essential == Some(false) {
+        job.stop("drydock run has ended").await?;
+    }
+    match outcome? {
+        0 => Ok(()),
+        code => Err(Failure::Ended(u8::try_from(code).unwrap_or(u8::MAX))),
+    }
+}
+
+fn request_like(service: &Service) -> Result<RunTaskRequest, Failure> {
+    let mut request = RunTaskRequest {
+        task_definition: service.task_definition.clone(),
+        group: Some(format!("{RUN_GROUP_PREFIX}{}", service.service_name())),
+        started_by: Some("drydock-run".to_owned()),
+        launch_type: service.launch_type,
+        capacity_provider_strategy: service.capacity_provider_strategy.clone(),
+        platform_version: service.platform_version.clone(),
+        network_configuration: service.network_configuration.clone(),
+        placement_constraints: service.placement_constraints.clone(),
+        placement_strategy: service.placement_strategy.clone(),
+        enable_execute_command: service.enable_execute_command,
+        enable_ecs_managed_tags: service.enable_ecs_managed_tags,
+        // RunTask refuses SERVICE.
+        propagate_tags: service.propagate_tags.filter(|_| service.propagate_tags() == PropagateTags::TaskDefinition),
+        client_token: Some(client_token()?),
+        ..Default::default()
+    };
+    if let Some(task_set) = service.task_sets.iter().find(|task_set| task_set.status() == "PRIMARY") {
+        request.task_definition.clone_from(&task_set.task_definition);
+        request.launch_type = task_set.launch_type;
+        request.capacity_provider_strategy.clone_from(&task_set.capacity_provider_strategy);
+        request.platform_version.clone_from(&task_set.platform_version);
+        request.network_configuration.clone_from(&task_set.network_configuration);
+    }
+    if !request.capacity_provider_strategy.is_empty() {
+        request.launch_type = None;
+    }
+    if let Some(deployment) = service.deployments.iter().find(|deployment| deployment.status() == "PRIMARY") {
+        // A task's volume has all the fields of a service's volume, under the same names.
+        let volumes = serde_json::to_value(&deployment.volume_configurations).and_then(serde_json::from_value);
+        request.volume_configurations =
+            volumes.map_err(|error| Failure::Other(format!("can't copy the service's volumes: {error}")))?;
+    }
+    if request.task_definition().is_empty() {
+        return Err(Failure::Other(format!("service {} has no primary task set", service.service_name())));
+    }
+    Ok(request)
+}
+
+fn choose_container<'a>(
+    definition: &'a TaskDefinition,
+    service: &Service,
+    name: Option<&str>,
+) -> Result<&'a ContainerDefinition, Failure> {
+    let containers = &definition.container_definitions;
+    let container = match name {
+        Some(name) => containers.iter().find(|container| container.name() == name),
+        None => main_container(definition, Some(service.service_name())),
+    };
+    container.ok_or_else(|| {
+        let names: Vec<_> = containers.iter().map(ContainerDefinition::name).collect();
+        Failure::Usage(format!("--container must be one of: {}", names.join(", ")))
+    })
+}
+
+/// The task, and the container that runs the command.
+struct Job<'a> {
+    context: &'a Context,
+    arn: &'a str,
+    container: &'a ContainerDefinition,
+}
+
+impl Job<'_> {
+    /// Prints the command's output, and returns its exit code.
+    async fn attend(&self) -> Result<i32, Failure> {
+        self.await_start().await?;
+        match logs::print_plainly(self.context, self.arn, self.container.name()).await {
+            Ok(()) => {}
+            Err(Failure::OutputClosed) => return Err(Failure::Ended(EXIT_BROKEN_PIPE)),
+            // A migration must not be cut short because its log can't be read.
+            Err(failure) => self.context.screen.note(&format!("note: the command's output can't be read: {failure}")),
+        }
+        let _reminder = Reminder::start("the command's exit code");
+        loop {
+            if let Some(code) = self.describe().await?.exit_code {
+                return Ok(code);
+            }
+            tokio::time::sleep(wait::POLL).await;
+        }
+    }
+
+    async fn await_start(&self) -> Result<(), Failure> {
+        let id = short_id(self.arn);
+        let _reminder = Reminder::start(format!("the task to start; see `drydock task explain {id}`"));
+        let deadline = Instant::now() + START_MAX;
+        while Instant::now() < deadline {
+            let container = self.describe().await?;
+            if container.runtime_id().len() == SIMULATED_ID_CHARS {
+                let text = "the cluster simulates its containers, so the command doesn't run";
+                if !self.container.docker_labels.contains_key(SIMULATED_RUN_TIME) {
+                    return Err(Failure::Other(text.to_owned()));
+                }
+                self.context.screen.note(&format!("note: {text}"));
+                return Ok(());
+            }
+            if container.last_status() == "RUNNING" || container.exit_code.is_some() {
+                return Ok(());
+            }
+            tokio::time::sleep(wait::POLL).await;
+        }
+        Err(Failure::Wait(format!("task {id} didn't start within {} s", START_MAX.as_secs())))
+    }
+
+    /// Fails if the task has stopped without an exit code for the container.
+    async fn describe(&self) -> Result<drydock_proto::ecs::Container, Failure> {
+        let client = self.context.client.patient(PATIENCE);
+        let (tasks, _) = pages::tasks(&client, &self.context.cluster, &[self.arn.to_owned()]).await?;
+        let missing = || Failure::Missing { noun: "task".to_owned(), name: short_id(self.arn) };
+        let task = tasks.first().ok_or_else(missing)?;
+        let container =
+            task.containers.iter().find(|container| container.name == self.container.name).ok_or_else(missing)?;
+        if task.last_status() == "STOPPED" && container.exit_code.is_none() {
+            return Err(wait::how_it_failed(self.context, task, "stopped without finishing the command", 0).await);
+        }
+        Ok(container.clone())
+    }
+
+    async fn stop(&self, reason: &str) -> Result<(), Failure> {
+        let request = StopTaskRequest {
+            cluster: self.context.in_cluster(),
+            task: Some(self.arn.to_owned()),
+            reason: Some(reason.to_owned()),
+        };
+        self.context.client.ask(Kind::Idempotent, request).await.map(drop)
+    }
+
+    async fn interrupt(&self) -> Result<(), Failure> {
+        let second_interruption = stop_signal();
+        self.stop("drydock run was interrupted").await?;
+        self.context.screen.note(&format!("stopping task {}; press Ctrl-C again to skip the wait", short_id(self.arn)));
+        let arns = [self.arn.to_owned()];
+        tokio::select! {
+            stopped = wait::tasks(self.context, &arns, wait::TaskGoal::Stopped, PATIENCE, Progress::Auto) => drop(stopped?),
+            () = second_interruption => {}
+        }
+        Err(Failure::Ended(EXIT_INTERRUPTED))
+    }
+}

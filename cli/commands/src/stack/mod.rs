@@ -1,0 +1,284 @@
+//! `drydock stack`: deploys CloudFormation templates and the CDK's cloud assemblies.
+
+pub mod assembly;
+mod assets;
+pub mod changes;
+mod findings;
+mod packaging;
+pub mod progress;
+mod rehearsed_settings;
+pub mod source;
+
+use std::path::PathBuf;
+use std::time::{Duration, Instant};
+
+use clap::Subcommand;
+use drydock_client::client::{Kind, client_token};
+use drydock_client::context::Context;
+use drydock_client::failure::Failure;
+use drydock_client::output::Table;
+use drydock_client::output::reminder::Reminder;
+use drydock_client::{flags, tables};
+use drydock_kit::resources::{items, text};
+use progress::{EventLines, Observer};
+use serde_json::{Value, json};
+use source::{Source, Wanted};
+
+use super::check::Gate;
+
+/// The package of CloudFormation's operations.
+pub const SERVICE: &str = drydock_cloudformation::PACKAGE;
+/// The operations that compile a template, and the time after which they fail.
+const COMPILING: [&str; 2] = ["CreateChangeSet", "GetTemplateSummary"];
+const COMPILING_MAX: Duration = Duration::from_secs(60);
+
+/// The verbs of the command.
+#[derive(Debug, Subcommand)]
+pub enum Verb {
+    /// Checks templates without a cluster.
+    Validate {
+        /// Templates in JSON or YAML.
+        #[arg(required = true)]
+        templates: Vec<PathBuf>,
+        /// Accepts resources of types that Drydock doesn't support, and lists them.
+        #[arg(long)]
+        skip_unsupported: bool,
+    },
+    /// Shows the resources that a deployment would add, change, replace or remove.
+    Diff(Source),
+    /// Creates or updates a stack, shows its events until the operation has ended, and then its findings.
+    ///
+    /// The template may create IAM resources. In an update, a parameter that you leave out keeps its value, unless that value was the default.
+    Deploy {
+        /// The template.
+        #[command(flatten)]
+        source: Source,
+        /// Rehearses each service's new task definition in virtual time first. If an expectation fails, asks for confirmation on a
+        /// terminal, and otherwise deploys nothing.
+        #[arg(long, value_name = "SCENARIO", require_equals = true)]
+        #[allow(clippy::option_option, reason = "clap's way to take a flag with an optional value")]
+        rehearse: Option<Option<PathBuf>>,
+        /// Keeps the resources after a failure, so that you can inspect them and deploy again.
+        #[arg(long)]
+        no_rollback: bool,
+        /// Stops waiting after this time, such as 10m, and exits with code 4. The stack's operation continues.
+        #[arg(long, value_name = "DURATION", value_parser = flags::duration)]
+        timeout: Option<Duration>,
+        /// What the findings decide.
+        #[command(flatten)]
+        gate: Gate,
+    },
+    /// Lists the region's stacks.
+    List,
+    /// Shows a stack's events, the oldest first.
+    Events {
+        /// The stack's name.
+        stack: String,
+    },
+    /// Compares a stack's resources with its template. Exits with 1 if any resource has drifted.
+    Drift {
+        /// The stack's name.
+        stack: String,
+    },
+    /// Deletes a stack with its resources.
+    Delete {
+        /// The stack's name.
+        stack: String,
+    },
+}
+
+/// Runs the command.
+///
+/// # Errors
+/// Those of the calls; a template is wrong; or the stack's operation has failed.
+pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
+    match verb {
+        Verb::Validate { templates, skip_unsupported } => {
+            templates.iter().try_for_each(|path| source::validate(context, path, skip_unsupported))
+        }
+        Verb::Diff(source) => diff(&source.read(context).await?).await,
+        Verb::Deploy { source, rehearse, no_rollback, timeout, gate } => {
+            let (begun, timeout) = (Instant::now(), timeout.unwrap_or(Duration::MAX));
+            let stacks = source.read(context).await?;
+            for (position, wanted) in stacks.iter().enumerate() {
+                let mut failures = Vec::new();
+                let deploying = Box::pin(deploy(wanted, rehearse.as_ref().map(Option::as_ref), no_rollback));
+                let deployed = tokio::select! {
+                                    result = tokio::time::timeout(timeout.saturating_sub(begun.elapsed()), deploying) => result,
+                                    never = findings::watch(wanted, &gate, &mut failures) => match never {},
+                };
+                if deployed.is_err() {
+                    // After a timeout the resources still exist, so the check at the end knows more.
+                    failures.clear();
+                }
+                let deployed = deployed.unwrap_or_else(|_| Err(timed_out(&wanted.name)));
+                if matches!(deployed, Err(Failure::Wait(_))) {
+                    return deployed.and(findings::conclude(context, &stacks[..=position], &gate, failures).await);
+                }
+                deployed?;
+            }
+            // A later stack can complete an earlier one, so all of them are checked at the end.
+            findings::conclude(context, &stacks, &gate, Vec::new()).await
+        }
+        Verb::List => list(context).await,
+        Verb::Events { stack } => progress::show_all(context, &stack).await,
+        Verb::Drift { stack } => drift(context, &stack).await,
+        Verb::Delete { stack } => {
+            let found =
+                find(context, &stack).await?.ok_or(Failure::Missing { noun: "stack".to_owned(), name: stack })?;
+            let _reminder = Reminder::start("the stack to be deleted");
+            delete(context, &found, &mut EventLines(context.screen)).await
+        }
+    }
+}
+
+fn timed_out(stack: &str) -> Failure {
+    Failure::Wait(format!(
+        "timed out while waiting for the stack {stack}. `drydock stack events {stack}` shows its progress"
+    ))
+}
+
+/// Calls an operation of CloudFormation.
+pub async fn call(context: &Context, kind: Kind, operation: &str, request: &Value) -> Result<Value, Failure> {
+    let patient =
+        COMPILING.contains(&operation).then(|| context.client.patient(COMPILING_MAX).for_slow_answer(COMPILING_MAX));
+    tables::call(patient.as_ref().unwrap_or(&context.client), kind, SERVICE, operation, request).await
+}
+
+/// The description of a stack, if it exists.
+pub async fn find(context: &Context, name: &str) -> Result<Option<Value>, Failure> {
+    match call(context, Kind::Read, "DescribeStacks", &json!({ "StackName": name })).await {
+        Err(Failure::Ecs { message, .. }) if message.ends_with("does not exist") => Ok(None),
+        found => Ok(Some(found?["Stacks"][0].take())),
+    }
+}
+
+/// Deletes a described stack, and follows the deletion.
+pub async fn delete(context: &Context, stack: &Value, observer: &mut dyn Observer) -> Result<(), Failure> {
+    let request = json!({ "StackName": stack["StackId"], "ClientRequestToken": client_token()? });
+    progress::follow(context, "DeleteStack", &request, &["DELETE_COMPLETE"], observer).await.map(drop)
+}
+
+/// Prints what the deployment of each stack would change.
+pub async fn diff(stacks: &[Wanted]) -> Result<(), Failure> {
+    for wanted in stacks {
+        let proposed = changes::propose(wanted).await?;
+        let shown = changes::show(wanted, &proposed);
+        changes::withdraw(wanted, &proposed).await?;
+        shown?;
+        changes::note_counts(&wanted.context, &proposed).await?;
+    }
+    Ok(())
+}
+
+/// Publishes the assets, and returns the change set to execute, unless the stack is up to date.
+pub async fn begin(wanted: &Wanted, observer: &mut dyn Observer) -> Result<Option<Value>, Failure> {
+    let context = &wanted.context;
+    if let Some(failed) = find(context, &wanted.name).await?.filter(|stack| stack["StackStatus"] == "ROLLBACK_COMPLETE")
+    {
+        context
+            .screen
+            .note(&format!("The creation of {} has failed before, so that stack is deleted first.", wanted.name));
+        delete(context, &failed, observer).await?;
+    }
+    assembly::publish(wanted).await?;
+    let proposed = changes::propose(wanted).await?;
+    if proposed["Status"] == "FAILED" {
+        context.screen.note(&format!("The stack {} is up to date.", wanted.name));
+        changes::withdraw(wanted, &proposed).await?;
+        return Ok(None);
+    }
+    changes::note_counts(context, &proposed).await?;
+    Ok(Some(proposed))
+}
+
+/// Executes a change set, and returns the stack once it is deployed.
+pub async fn execute(
+    context: &Context,
+    proposed: &Value,
+    no_rollback: bool,
+    observer: &mut dyn Observer,
+) -> Result<Value, Failure> {
+    let request = json!({
+        "StackName": proposed["StackId"], "ChangeSetName": proposed["ChangeSetName"], "DisableRollback": no_rollback,
+        "ClientRequestToken": client_token()?,
+    });
+    progress::follow(context, "ExecuteChangeSet", &request, &progress::DEPLOYED, observer).await
+}
+
+#[allow(clippy::option_option, reason = "the flag with its optional value")]
+async fn deploy(wanted: &Wanted, rehearse: Option<Option<&PathBuf>>, no_rollback: bool) -> Result<(), Failure> {
+    let context = &wanted.context;
+    let mut observer = EventLines(context.screen);
+    let stack = if let Some(proposed) = begin(wanted, &mut observer).await? {
+        if let Some(scenario) = rehearse
+            && let Err(failure) = Box::pin(changes::rehearse(context, &proposed, scenario)).await
+        {
+            changes::withdraw(wanted, &proposed).await?;
+            return Err(failure);
+        }
+        let _reminder = Reminder::start(format!("the stack {}", wanted.name));
+        execute(context, &proposed, no_rollback, &mut observer).await?
+    } else {
+        find(context, &wanted.name).await?.unwrap_or_default()
+    };
+    if items(&stack["Outputs"]).is_empty() && context.screen.is_for_people() {
+        return Ok(());
+    }
+    context.screen.answer(&stack, || {
+        let mut table = Table::new(&["OUTPUT", "VALUE"]);
+        items(&stack["Outputs"]).iter().for_each(|one| table.row([text(&one["OutputKey"]), text(&one["OutputValue"])]));
+        table
+    })
+}
+
+async fn list(context: &Context) -> Result<(), Failure> {
+    let all = tables::all(&context.client, SERVICE, "DescribeStacks", json!({}), "Stacks").await?;
+    context.screen.answer(&json!({ "Stacks": all }), || {
+        let mut table = Table::new(&["NAME", "STATUS", "DRIFT", "REASON"]).spare(&["DRIFT"]);
+        for one in &all {
+            table.row(
+                [
+                    &one["StackName"],
+                    &one["StackStatus"],
+                    &one["DriftInformation"]["StackDriftStatus"],
+                    &one["StackStatusReason"],
+                ]
+                .map(text),
+            );
+        }
+        table
+    })
+}
+
+async fn drift(context: &Context, stack: &str) -> Result<(), Failure> {
+    let request = json!({ "StackName": stack });
+    call(context, Kind::Idempotent, "DetectStackDrift", &request).await?;
+    let all =
+        tables::all(&context.client, SERVICE, "DescribeStackResourceDrifts", request, "StackResourceDrifts").await?;
+    let drifted: Vec<&Value> = all.iter().filter(|one| one["StackResourceDriftStatus"] != "IN_SYNC").collect();
+    if drifted.is_empty() {
+        let line = || format!("The {} resources of {stack} that can be compared match the template.", all.len());
+        return context.screen.answer_line(&json!({ "StackResourceDrifts": all }), line);
+    }
+    context.screen.answer(&json!({ "StackResourceDrifts": all }), || {
+        let mut table = Table::new(&["RESOURCE", "DRIFT", "PROPERTY", "EXPECTED", "ACTUAL"]);
+        for one in &drifted {
+            let differences =
+                Some(items(&one["PropertyDifferences"])).filter(|all| !all.is_empty()).unwrap_or(&[Value::Null]);
+            for difference in differences {
+                let [path, expected, actual] =
+                    ["PropertyPath", "ExpectedValue", "ActualValue"].map(|name| text(&difference[name]));
+                table.row([
+                    text(&one["LogicalResourceId"]),
+                    text(&one["StackResourceDriftStatus"]),
+                    path,
+                    expected,
+                    actual,
+                ]);
+            }
+        }
+        table
+    })?;
+    Err(Failure::Partly(format!("the stack {stack} has drifted from its template")))
+}

@@ -1,0 +1,317 @@
+//! `drydock status`: the services, findings, instances and controllers of all regions on one screen.
+
+use std::collections::BTreeMap;
+
+use drydock_client::client::{Client, Kind};
+use drydock_client::context::Context;
+use drydock_client::failure::Failure;
+use drydock_client::output::Format;
+use drydock_client::output::words::{age, instant};
+use drydock_client::pages;
+use drydock_proto::control::{DescribeEdgesRequest, Finding, Location, RecordedSummary, StatusResponse};
+use drydock_proto::ecs::{Cluster, ContainerInstance, DesiredStatus, ListTasksRequest};
+use drydock_words::warnings;
+use serde::Serialize;
+
+use super::status_problems::{self, Problem};
+use super::{container_instance, controller, status_overview, status_progress};
+
+/// Tasks of a cluster whose status is looked up one by one; of a larger cluster its own counts are shown.
+const TASKS_COUNTED_MAX: usize = 2_000;
+/// Instances of a cluster that are listed; the others are counted.
+pub(super) const INSTANCES_SHOWN_MAX: usize = 50;
+
+/// What `--output json` gives.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Overview {
+    /// The control plane.
+    pub control_plane: StatusResponse,
+    /// Every cluster, of all regions unless `--region` names one.
+    pub clusters: Vec<ClusterOverview>,
+    /// What is wrong with their services.
+    pub problems: Vec<Problem>,
+    /// The same with hints, evidence and fixes. Empty if the controller is too old to have findings.
+    pub findings: Vec<Finding>,
+    /// The resources of these regions that are only recorded.
+    pub recorded_resources: Vec<RecordedSummary>,
+}
+
+/// One cluster.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct ClusterOverview {
+    /// As DescribeClusters gives it.
+    pub cluster: Cluster,
+    /// As DescribeContainerInstances gives them.
+    pub container_instances: Vec<ContainerInstance>,
+    /// Tasks by lastStatus; those that ECS has forgotten aren't among them.
+    pub tasks_by_status: BTreeMap<String, usize>,
+}
+
+/// Runs the command.
+///
+/// # Errors
+/// Those of the calls. The control plane's own part is printed even where the clusters can't be read.
+pub async fn run(context: &Context) -> Result<(), Failure> {
+    let mut control_plane = status_progress::status(context).await?;
+    let regions = regions(context, &control_plane);
+    control_plane.other_regions.retain(|region| context.client.region() != Some(region));
+    let well = match health(&control_plane) {
+        Ok(()) => edges(context).await,
+        unwell => unwell,
+    };
+    let service_problems = control_plane.service_problems.clone();
+    let can_confirm = control_plane.leader_id != 0 && !control_plane.controllers.iter().any(|member| member.stalled);
+    // Without a leader, or through a stalled controller, nobody can say what holds now. What it knew last is better than nothing.
+    let client = if can_confirm { context.client.clone() } else { context.client.stale() };
+    let context = &Context { client, ..context.clone() };
+    let findings = status_problems::findings(context).await.unwrap_or_else(|failure| {
+        context.screen.note(&format!("warning: the findings couldn't be read: {failure}"));
+        None
+    });
+    let shown = show_all(context, &control_plane, &regions, findings.as_deref()).await;
+    if shown.is_ok() && can_confirm && findings.is_none() {
+        super::database::warn(context).await;
+    }
+    let mut faults = Vec::new();
+    for problem in service_problems {
+        // An error of the control plane takes the last line, so the faults are printed as warnings then.
+        if problem.is_fault && well.is_ok() {
+            faults.push(problem.message);
+        } else if findings.is_none() || problem.kind == "held" {
+            context.screen.note(&format!("warning: {}", problem.message));
+        }
+    }
+    let well = if faults.is_empty() { well } else { Err(Failure::Partly(faults.join(" "))) };
+    match shown {
+        // Who reads only the beginning looks at the exit code all the same.
+        Ok(()) | Err(Failure::OutputClosed) if well.is_err() => well,
+        shown => shown,
+    }
+}
+
+/// `--region`, or else all regions that have clusters.
+pub(super) fn regions(context: &Context, control_plane: &StatusResponse) -> Vec<String> {
+    match context.client.region() {
+        Some(region) => vec![region.to_owned()],
+        None => [&control_plane.region].into_iter().chain(&control_plane.other_regions).cloned().collect(),
+    }
+}
+
+async fn show_all(
+    context: &Context,
+    control_plane: &StatusResponse,
+    regions: &[String],
+    findings: Option<&[Finding]>,
+) -> Result<(), Failure> {
+    if context.screen.is_for_people() {
+        return status_overview::show(context, control_plane, regions, findings).await;
+    }
+    let shown = show_clusters(context, control_plane, regions, findings).await;
+    if context.screen.format == Format::Table {
+        context.screen.table(&controller::table(&control_plane.controllers))?;
+        context.screen.line(&summary(control_plane))?;
+        notes(control_plane).iter().try_for_each(|line| context.screen.line(line))?;
+    }
+    shown
+}
+
+/// For programs: the whole document, or the tables above the controllers'.
+async fn show_clusters(
+    context: &Context,
+    control_plane: &StatusResponse,
+    regions: &[String],
+    findings: Option<&[Finding]>,
+) -> Result<(), Failure> {
+    let is_table = context.screen.format == Format::Table;
+    let found = clusters(context, &control_plane.region, regions).await?;
+    let survey = status_problems::survey(context, regions, !is_table).await?;
+    if is_table {
+        if control_plane.leader_id == 0 {
+            context.screen.line("no changes can be made; this is the last state known to one controller")?;
+        }
+        status_overview::show_services(context, &control_plane.region, &found).await?;
+        status_problems::lines(findings.unwrap_or_default()).iter().for_each(|line| context.screen.note(line));
+    }
+    let (mut clusters, mut problems) = (Vec::new(), Vec::new());
+    for (place, cluster) in found {
+        let context = context.at(&place, &control_plane.region)?;
+        let Some(cluster) = unless_deleted(overview(&context.client, cluster).await)? else { continue };
+        if is_table {
+            show(&context, &cluster)?;
+        }
+        if findings.is_none() {
+            let (services, _) = status_problems::first_services(&context).await.unwrap_or_default();
+            let found = status_problems::of_cluster(&context, &place, &services, &survey).await;
+            // The table that programs read has no place for them.
+            found.iter().filter(|_| is_table).for_each(|problem| context.screen.note(&problem.message));
+            problems.extend(found);
+        }
+        clusters.push(cluster);
+    }
+    let findings = findings.unwrap_or_default().to_vec();
+    if is_table {
+        return Ok(());
+    }
+    problems.extend(findings.iter().flat_map(status_problems::of_finding));
+    let recorded_resources = survey.recorded_resources;
+    context.screen.document(&Overview {
+        control_plane: control_plane.clone(),
+        clusters,
+        problems,
+        findings,
+        recorded_resources,
+    })
+}
+
+/// `None` if the cluster was deleted after it had been listed.
+pub(super) fn unless_deleted<T>(read: Result<T, Failure>) -> Result<Option<T>, Failure> {
+    match read {
+        Err(Failure::Ecs { exception, .. }) if exception == "ClusterNotFoundException" => Ok(None),
+        read => read.map(Some),
+    }
+}
+
+/// The clusters of these regions. `home` is the region of the controllers.
+pub(super) async fn clusters(
+    context: &Context,
+    home: &str,
+    regions: &[String],
+) -> Result<Vec<(Location, Cluster)>, Failure> {
+    let mut all = Vec::new();
+    for region in regions {
+        let place = Location { region: region.clone(), ..Location::default() };
+        let client = context.at(&place, home)?.client;
+        let arns = pages::cluster_arns(&client).await?;
+        for cluster in pages::clusters(&client, &arns).await?.0 {
+            all.push((Location { cluster: cluster.cluster_name().to_owned(), ..place.clone() }, cluster));
+        }
+    }
+    Ok(all)
+}
+
+/// Whether the control plane is well, for scripts that look at the exit code.
+///
+/// # Errors
+/// Nobody leads; or one more loss would have that effect, though it isn't made of one alone; or a controller is in trouble.
+fn health(status: &StatusResponse) -> Result<(), Failure> {
+    if status.leader_id == 0 {
+        return Err(Failure::Unavailable("there is no leader: a majority of the controllers must be up".to_owned()));
+    }
+    let ill = status.controllers.iter().filter(|one| !one.trouble.is_empty());
+    let mut troubles: Vec<String> = ill.map(|one| format!("{} {}", one.name, one.trouble)).collect();
+    if !troubles.is_empty() {
+        // What those say who are away may decide whose fault it is.
+        troubles.extend(
+            status.controllers.iter().filter(|one| !one.reachable).map(|one| format!("can't reach {}", one.name)),
+        );
+        return Err(Failure::Partly(troubles.join("; ")));
+    }
+    if let Some(gone) = status.controllers.iter().find(|one| one.id == status.leader_id && !one.reachable) {
+        return Err(Failure::Partly(format!(
+            "can't reach {}, the last leader: the others are electing a leader",
+            gone.name
+        )));
+    }
+    let voters: Vec<_> = status.controllers.iter().filter(|controller| controller.votes).collect();
+    let away: Vec<&str> = voters.iter().filter(|voter| !voter.reachable).map(|voter| voter.name.as_str()).collect();
+    if away.is_empty() && voters.len() == 2 {
+        let text = "two controllers vote: if one is lost, no leader can be elected. Add a third, or remove one";
+        return Err(Failure::Partly(text.to_owned()));
+    }
+    if !away.is_empty() && voters.len() - away.len() <= voters.len() / 2 + 1 {
+        let names = away.join(", ");
+        return Err(Failure::Partly(format!(
+            "can't reach {names}: if one more controller is lost, no leader can be elected"
+        )));
+    }
+    Ok(())
+}
+
+/// Whether every machine with targets has its edge. If the controllers can't say, nothing is known to be wrong.
+async fn edges(context: &Context) -> Result<(), Failure> {
+    let answer = context.client.ask(Kind::Read, DescribeEdgesRequest { own: false }).await.unwrap_or_default();
+    let gaps: Vec<String> = answer.machines_without_edge.iter().map(|machine| warnings::no_edge(machine)).collect();
+    if gaps.is_empty() { Ok(()) } else { Err(Failure::Partly(gaps.join("; "))) }
+}
+
+fn summary(status: &StatusResponse) -> String {
+    let leader = status.controllers.iter().find(|c| c.id == status.leader_id).map(|c| c.name.as_str());
+    let leader = leader.map_or("no leader".to_owned(), |name| format!("leader {name}"));
+    let agents = status.connected_agents.map(|n| format!(", {n} agents connected")).unwrap_or_default();
+    let time = stamped(status.time_ahead_ms.unwrap_or_default());
+    format!(
+        "{leader}, term {}, applied {}{agents}{time}, version {}",
+        status.term, status.applied_index, status.version
+    )
+}
+
+/// What there is beside the clusters that are shown, a line each.
+pub(super) fn notes(status: &StatusResponse) -> Vec<String> {
+    let other = |region: &String| format!("{region} has clusters; `drydock status --region {region}` shows only those");
+    let upgrade = status.can_go_back.then(|| {
+        "you can downgrade to the previous release until you run `drydock controller finish-upgrade` or use a new feature".to_owned()
+    });
+    let open = status
+        .exposed
+        .then(|| "the cluster is open to anybody who reaches its ports: see `drydock trust --help`".to_owned());
+    status.other_regions.iter().map(other).chain(recorded(status)).chain(upgrade).chain(open).collect()
+}
+
+/// What looks like AWS and does nothing, where there is some.
+fn recorded(status: &StatusResponse) -> Option<String> {
+    let (count, noun) = match status.recorded_resources {
+        0 => return None,
+        1 => (1, "resource is"),
+        more => (more, "resources are"),
+    };
+    Some(format!("{count} {noun} only recorded, without any effect: see `drydock status --wide`"))
+}
+
+/// How wrong the times of new things are, where that is more than a minute.
+pub(super) fn stamped(ahead_ms: i64) -> String {
+    let seconds = i64::try_from(ahead_ms.unsigned_abs() / 1_000).unwrap_or(i64::MAX);
+    let how = if ahead_ms < 0 { "behind" } else { "ahead" };
+    if seconds < 60 { String::new() } else { format!(", time {} {how}", age(seconds, Some(&instant(0)))) }
+}
+
+pub(super) async fn overview(client: &Client, cluster: Cluster) -> Result<ClusterOverview, Failure> {
+    let name = cluster.cluster_name.clone().unwrap_or_default();
+    let ids = pages::instance_arns(client, &name, None, None).await?;
+    let (container_instances, _) = pages::instances(client, &name, &ids).await?;
+    let mut arns = Vec::new();
+    for status in [DesiredStatus::Running, DesiredStatus::Stopped] {
+        let request =
+            ListTasksRequest { cluster: Some(name.clone()), desired_status: Some(status.into()), ..Default::default() };
+        arns.extend(pages::task_arns(client, request).await?);
+    }
+    let mut tasks_by_status = BTreeMap::new();
+    if arns.len() <= TASKS_COUNTED_MAX {
+        for task in pages::tasks(client, &name, &arns).await?.0 {
+            *tasks_by_status.entry(task.last_status.unwrap_or_default()).or_insert(0) += 1;
+        }
+    } else {
+        for (status, count) in [("RUNNING", cluster.running_tasks_count), ("PENDING", cluster.pending_tasks_count)] {
+            tasks_by_status.insert(status.to_owned(), count.and_then(|n| usize::try_from(n).ok()).unwrap_or_default());
+        }
+    }
+    Ok(ClusterOverview { cluster, container_instances, tasks_by_status })
+}
+
+fn show(context: &Context, overview: &ClusterOverview) -> Result<(), Failure> {
+    let cluster = &overview.cluster;
+    let services = cluster.active_services_count.unwrap_or_default();
+    let tasks: Vec<String> = overview.tasks_by_status.iter().map(|(status, n)| format!("{n} {status}")).collect();
+    let tasks = if tasks.is_empty() { "no tasks".to_owned() } else { format!("tasks: {}", tasks.join(", ")) };
+    let name = cluster.cluster_name.as_deref().unwrap_or_default();
+    let status = cluster.status.as_deref().unwrap_or_default();
+    let region = context.client.region().map(|region| format!("  in {region}")).unwrap_or_default();
+    context.screen.line(&format!("cluster {name}  {status}  {services} services, {tasks}{region}"))?;
+    let shown = overview.container_instances.len().min(INSTANCES_SHOWN_MAX);
+    context.screen.rows(&container_instance::table(&overview.container_instances[..shown]))?;
+    match overview.container_instances.len() - shown {
+        0 => context.screen.line(""),
+        more => context.screen.line(&format!("… and {more} more instances\n")),
+    }
+}

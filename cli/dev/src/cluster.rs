@@ -1,0 +1,164 @@
+//! Assigns a cluster to the project's folder, starts it, and finds the engine that runs its containers.
+
+mod own;
+mod shared;
+
+use std::collections::BTreeSet;
+use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::path::Path;
+
+use bollard::Docker;
+use drydock_client::client::{Client, Kind};
+use drydock_client::context::Context;
+use drydock_client::failure::Failure;
+use drydock_client::local_cluster;
+use drydock_client::options::Options;
+use drydock_client::output::Screen;
+use drydock_ec2::proto::ec2::DescribeVpcsRequest;
+use drydock_local::projects::ports::Ports;
+use drydock_local::projects::registry::{Project, Registry};
+use drydock_local::projects::state;
+use drydock_local::up::Runtime;
+use drydock_local::up::console::Console;
+use drydock_local::{projects, up};
+use drydock_project::plan::Plan;
+use drydock_state::State;
+
+use super::Arguments;
+
+/// The cluster that a project uses.
+pub(super) struct Connection {
+    pub(super) client: Client,
+    /// `None` if the user has named the cluster.
+    pub(super) project: Option<Project>,
+}
+
+/// What the command was asked to do.
+pub(super) struct Request<'a> {
+    pub(super) arguments: &'a Arguments,
+    pub(super) options: &'a Options,
+    pub(super) plan: &'a Plan,
+    pub(super) screen: Screen,
+}
+
+impl Request<'_> {
+    /// `None` if a project that has no cluster is to be destroyed.
+    pub(super) async fn connect(&self) -> Result<Option<Connection>, Failure> {
+        if self.options.endpoint.is_some() {
+            return Ok(Some(Connection { client: Client::of(self.options)?, project: None }));
+        }
+        if projects::is_named(self.options) {
+            return Ok(Some(Connection { client: shared::by_credentials(self).await?, project: None }));
+        }
+        let (mut registry, lock) = Registry::lock()?;
+        let known = registry.position(&self.plan.folder);
+        let index = match known {
+            Some(index) => index,
+            None => {
+                let shares = self.arguments.shared || Box::pin(shared::takes_project(self, &mut registry)).await?;
+                if !shares && self.arguments.destroy {
+                    return registry.write(&lock).map(|()| None);
+                }
+                let cluster = if shares { None } else { Some(own::reserve(&self.plan.name, &registry)?) };
+                registry.projects.push(Project::new(&self.plan.folder, &self.plan.name, cluster));
+                registry.projects.len() - 1
+            }
+        };
+        registry.projects[index].settle(&self.plan.folder, &self.plan.name);
+        let project = registry.projects[index].clone();
+        if self.arguments.shared && project.cluster.is_some() {
+            let advice = "remove it with `drydock down --volumes` before you use --shared";
+            return Err(Failure::Usage(format!("{} has its own cluster: {advice}", project.folder.display())));
+        }
+        projects::orphan_notes(&registry)?.iter().for_each(|note| self.screen.note(note));
+        let client = match &project.cluster {
+            None => {
+                let client = Box::pin(shared::join(self, &mut registry)).await?;
+                registry.write(&lock)?;
+                client
+            }
+            Some(cluster) if cluster.marks.is_none() || cluster.is_new()? => {
+                registry.write(&lock)?;
+                let (client, founded) = Box::pin(own::found(self, cluster, &registry)).await?;
+                registry.projects[index].cluster = Some(founded);
+                registry.write(&lock)?;
+                client
+            }
+            Some(cluster) => {
+                registry.write(&lock)?;
+                // Other projects needn't wait while this cluster loads its data.
+                drop(lock);
+                Box::pin(own::start(self, cluster)).await?
+            }
+        };
+        Ok(Some(Connection { client, project: Some(project) }))
+    }
+
+    /// Starts the cluster of a data folder, or else the shared cluster.
+    async fn start(&self, data_dir: Option<&Path>, mut options: Vec<String>) -> Result<(), Failure> {
+        match self.arguments.runtime {
+            Runtime::Auto => {}
+            Runtime::Docker => options.push("--runtime=docker".to_owned()),
+            Runtime::Simulated => options.push("--runtime=simulated".to_owned()),
+        }
+        Box::pin(up::detached::start(data_dir, &options, &self.screen)).await
+    }
+
+    /// `None` if that cluster doesn't run.
+    async fn client(&self, data_dir: Option<&Path>) -> Result<Option<Client>, Failure> {
+        let endpoint = projects::running_endpoint(data_dir).await?;
+        endpoint.is_some().then(|| Client::of(&Options { endpoint, ..self.options.clone() })).transpose()
+    }
+}
+
+fn stopped_again() -> Failure {
+    Failure::Other("the cluster has stopped right after its start".to_owned())
+}
+
+/// Ports that nothing listens on, that no project's cluster has, and that aren't `reserved`.
+fn free_ports(registry: &Registry, mut reserved: BTreeSet<u16>) -> Result<Ports, Failure> {
+    for (_, cluster) in registry.own_clusters() {
+        reserved.extend(cluster.ports.all());
+        reserved.extend(stored_ports(&cluster.data_dir()?));
+    }
+    let is_free =
+        |port| !reserved.contains(&port) && TcpListener::bind(SocketAddr::from((Ipv4Addr::LOCALHOST, port))).is_ok();
+    Ports::choose(is_free).ok_or_else(|| {
+        Failure::Other(
+            "no ports are left for another cluster: run `drydock down --volumes` in a project that you don't need"
+                .to_owned(),
+        )
+    })
+}
+
+fn stored_ports(data_dir: &Path) -> BTreeSet<u16> {
+    projects::stored_layout(data_dir).iter().flat_map(|layout| layout.ports()).map(|(_, port)| port).collect()
+}
+
+/// The shared cluster's ports are kept free only while it has projects, so that a first look at `drydock up` doesn't use up the usual ones.
+fn shared_ports(registry: &Registry) -> Result<BTreeSet<u16>, Failure> {
+    if registry.sharers().next().is_none() && state::untagged_projects()?.is_empty() {
+        return Ok(BTreeSet::new());
+    }
+    Ok(if drydock_local::HAS_SERVERS {
+        stored_ports(&local_cluster::default_path()?)
+    } else {
+        Ports::USUAL.all().into()
+    })
+}
+
+/// The third number of the addresses of the cluster's load balancers. `None` without a default VPC.
+async fn loopback_network(client: &Client) -> Result<Option<u8>, Failure> {
+    let vpcs = client.ask(Kind::Read, DescribeVpcsRequest::default()).await?.vpcs;
+    let digits = vpcs.iter().find(|vpc| vpc.is_default()).and_then(|vpc| vpc.vpc_id().strip_prefix("vpc-"));
+    Ok(digits.and_then(|digits| u64::from_str_radix(digits, 16).ok()).map(State::loopback_network_of))
+}
+
+/// `None` if the cluster simulates its containers.
+pub(super) async fn engine(context: &Context) -> Result<Option<Docker>, Failure> {
+    if super::stack::simulates_containers(context).await? {
+        context.screen.note("note: this cluster simulates its containers, so no image is built and no port is opened");
+        return Ok(None);
+    }
+    up::runtime(Runtime::Docker, &Console::new(&context.screen)).await
+}

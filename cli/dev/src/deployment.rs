@@ -1,0 +1,284 @@
+//! Deploys a project's stack, waits for its services, and says where they are and what was found.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::{Duration, Instant};
+
+use drydock_client::failure::Failure;
+use drydock_client::output::print;
+use drydock_commands::{check, run, service_traffic};
+use drydock_local::projects::built_images;
+use drydock_project::plan::Stack;
+use drydock_proto::control::CheckRequest;
+use drydock_words::findings::{Detail, counts, is_failure, lines, printable};
+
+use super::ports::{self, OpenPort};
+use super::services::{LOOK_PAUSE, Service};
+use super::session::Session;
+use super::stack::{self, Site};
+use super::{machine_wide, outside};
+
+/// With `--once`, services that aren't steady after this time are a failure.
+const STEADY_MAX: Duration = Duration::from_secs(300);
+/// Otherwise, the summary is printed after this time even if some services don't run.
+const SERVING_MAX: Duration = Duration::from_secs(60);
+/// The time between two lines of progress.
+const PROGRESS_PAUSE: Duration = Duration::from_secs(10);
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Goal {
+    Serving,
+    Steady,
+}
+
+fn site(session: &Session) -> Site {
+    let plan = session.plan();
+    Site {
+        context: session.context.clone(),
+        project: session.record.name.clone(),
+        project_folder: plan.folder.clone(),
+        outside: plan.outside.clone(),
+        state_folder: session.record.state_folder.clone(),
+    }
+}
+
+pub(super) async fn preview(session: &Session) -> Result<(), Failure> {
+    let _lock = session.record.lock_state()?;
+    let outcome = Box::pin(stack::plan(&session.plan().stack, &site(session))).await;
+    if !session.record.was_stored {
+        session.record.remove_state()?;
+    }
+    outcome
+}
+
+pub(super) async fn destroy(session: &Session) -> Result<(), Failure> {
+    let plan = session.plan();
+    if session.record.was_stored {
+        let _lock = session.record.lock_state()?;
+        Box::pin(stack::destroy(&plan.stack, &site(session))).await?;
+        session.record.delete().await?;
+    }
+    if let Some(docker) = &session.docker {
+        built_images::remove_others(docker, &session.record.image_scope, &[]).await?;
+    }
+    session.say(&format!("{} is no longer in the cluster", plan.name));
+    Ok(())
+}
+
+pub(super) struct Deployer<'a> {
+    session: &'a Session,
+    outputs: BTreeMap<String, String>,
+    open_ports: Vec<OpenPort>,
+}
+
+impl<'a> Deployer<'a> {
+    pub(super) const fn new(session: &'a Session) -> Self {
+        Self { session, outputs: BTreeMap::new(), open_ports: Vec::new() }
+    }
+
+    pub(super) async fn run_once(mut self) -> Result<(), Failure> {
+        self.deploy().await?;
+        self.set_up().await?;
+        let outcome = self.await_services(Goal::Steady).await;
+        self.summarize().await?;
+        if !self.session.plan().ports.is_empty() {
+            self.session.say("note: local ports are open only while `drydock dev` runs without --once");
+        }
+        outcome
+    }
+
+    /// Returns only if the first deployment can't begin. If resources or tasks fail, the user can correct a file and carry on.
+    pub(super) async fn run(mut self) -> Result<(), Failure> {
+        let session = self.session;
+        let mut is_first = true;
+        loop {
+            // A template's deployment waits for crashing services, and continues in the cluster. Terraform is better left to finish.
+            let can_interrupt = !matches!(session.plan().stack, Stack::Terraform(_));
+            let outcome = tokio::select! {
+                outcome = self.deploy() => outcome,
+                () = session.deployment_request.notified(), if can_interrupt => continue,
+            };
+            if std::mem::take(&mut is_first) && !matches!(outcome, Ok(()) | Err(Failure::Wait(_))) {
+                return outcome;
+            }
+            if session.docker.is_some() {
+                ports::update(session, &self.services().await?, &mut self.open_ports).await;
+            }
+            if outcome.is_ok() {
+                session.report(self.set_up().await);
+                tokio::select! {
+                    wait = self.await_services(Goal::Serving) => session.report(self.summarize().await.and(wait)),
+                    () = session.deployment_request.notified() => continue,
+                }
+            }
+            session.report(outcome);
+            session.say("Watching for changes. Ctrl-C ends this command, and leaves the application running.");
+            session.deployment_request.notified().await;
+        }
+    }
+
+    async fn services(&self) -> Result<Vec<Service>, Failure> {
+        self.session.services.list(&self.session.record.get().await).await
+    }
+
+    async fn deploy(&mut self) -> Result<(), Failure> {
+        let session = self.session;
+        let _turn = session.stack_turn.lock().await;
+        let _lock = session.record.lock_state()?;
+        session.record.update(|project| project.is_deploying = true).await?;
+        let outcome = Box::pin(stack::deploy(&session.plan().stack, &site(session))).await;
+        // A deployment that has failed may have started containers too.
+        outside::review(session).await;
+        let deployed = outcome?;
+        session.services.set_deployed(&deployed.services);
+        let previous = session
+            .record
+            .update(|project| {
+                project.is_deploying = false;
+                project.families.clone_from(&deployed.families);
+            })
+            .await?;
+        session.families.send_replace(deployed.families);
+        self.outputs = deployed.outputs;
+
+        let services = self.services().await?;
+        self.note_idle_settings(&services);
+        for service in services {
+            for part in machine_wide::parts(&service.definition) {
+                session.say(&format!("note: {} uses {part}, which all projects on this machine share", service.name()));
+            }
+            // An interrupted deployment has left this service without its overrides.
+            let was_unclaimed = !previous.families.iter().any(|family| family == service.definition.family());
+            if was_unclaimed
+                && !service.was_created_after(session.services.start)
+                && !service.overrides(&previous.rules).is_empty()
+            {
+                session.services.redeploy(service, &BTreeSet::new()).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// A misspelled name would otherwise leave the stack's own image or command running without a word.
+    fn note_idle_settings(&self, services: &[Service]) {
+        let plan = self.session.plan();
+        let is_idle = |rules: &[_]| services.iter().all(|service| service.containers(rules).is_empty());
+        let images = plan.images.iter().filter(|image| is_idle(&image.users));
+        let rules = plan.rules.iter().filter(|rule| is_idle(std::slice::from_ref(*rule)));
+        let mut subjects: BTreeSet<String> = images.map(|image| format!("the image {}", image.name)).collect();
+        subjects.extend(rules.map(|rule| format!("the overrides of {} {}", rule.service, rule.container)));
+        for subject in &subjects {
+            self.session.say(&format!("note: no service uses {}", subject.trim_end()));
+        }
+        for service in services.iter().filter(|_| !subjects.is_empty()) {
+            for container in &service.definition.container_definitions {
+                self.session.say(&format!(
+                    "  service {} has the container {} with the image {}",
+                    service.name(),
+                    container.name(),
+                    container.image()
+                ));
+            }
+        }
+    }
+
+    async fn set_up(&self) -> Result<(), Failure> {
+        let session = self.session;
+        let plan = session.plan();
+        if plan.setup.is_empty() || session.docker.is_none() || session.record.get().await.is_set_up {
+            return Ok(());
+        }
+        let services = self.services().await?;
+        for step in &plan.setup {
+            let command = step.command.join(" ");
+            let unknown =
+                || Failure::Usage(format!("the set-up needs the service {}, which the stack lacks", step.service));
+            let service = services.iter().find(|service| service.is_named(&step.service)).ok_or_else(unknown)?;
+            session.say(&format!("setting up: {command}"));
+            let outcome = Box::pin(run::borrow_service(&service.context, service.name(), &step.command)).await;
+            outcome
+                .map_err(|failure| Failure::Wait(format!("the set-up command `{command}` has failed: {failure}")))?;
+        }
+        session.record.update(|project| project.is_set_up = true).await.map(drop)
+    }
+
+    /// Fails if this command has tried to update the service, and ECS has given up.
+    async fn is_outdated(&self, service: &Service) -> Result<bool, Failure> {
+        let session = self.session;
+        let comparison = session.versions.lock().await.compare(session, service).await?;
+        if let Some(rollback) = comparison.failure_since(session.services.start) {
+            let name = service.name();
+            return Err(Failure::Wait(format!(
+                "{name} runs an outdated version, because {}: see `drydock service explain {name}`",
+                rollback.text
+            )));
+        }
+        Ok(comparison.outdated_tasks > 0)
+    }
+
+    async fn await_services(&self, goal: Goal) -> Result<(), Failure> {
+        let limit = if goal == Goal::Steady { STEADY_MAX } else { SERVING_MAX };
+        let start = Instant::now();
+        let mut last_progress = start;
+        loop {
+            let mut names = Vec::new();
+            for service in self.services().await? {
+                let is_outdated = goal == Goal::Steady && Box::pin(self.is_outdated(&service)).await?;
+                let is_changing =
+                    self.session.services.is_rolling_out(&service) || (goal == Goal::Steady && service.is_deploying());
+                if is_outdated || is_changing || !service.is_serving(&BTreeSet::new()).await? {
+                    names.push(service.name().to_owned());
+                }
+            }
+            let Some(first) = names.first() else { return Ok(()) };
+            let progress = format!("waiting for {} after {} s", names.join(", "), start.elapsed().as_secs());
+            if start.elapsed() >= limit {
+                return Err(Failure::Wait(format!("still {progress}: see `drydock service explain {first}`")));
+            }
+            if last_progress.elapsed() >= PROGRESS_PAUSE {
+                self.session.say(&progress);
+                last_progress = Instant::now();
+            }
+            tokio::time::sleep(LOOK_PAUSE).await;
+        }
+    }
+
+    async fn summarize(&self) -> Result<(), Failure> {
+        outside::review(self.session).await;
+        let context = &self.session.context;
+        let mut rows = Vec::new();
+        for service in self.services().await? {
+            match service_traffic::routes(&service.context, service.name()).await {
+                Ok(routes) => rows.extend(routes.into_iter().map(|route| (service.name().to_owned(), route.address))),
+                // No listener leads to the service.
+                Err(Failure::Partly(_)) => {}
+                Err(failure) => return Err(failure),
+            }
+        }
+        rows.dedup();
+        rows.extend(
+            self.open_ports
+                .iter()
+                .map(|open| (format!("{}:{}", open.port.service, open.port.remote), open.address.to_string())),
+        );
+        rows.extend(self.outputs.iter().map(|(name, value)| (format!("output {name}"), printable(value))));
+
+        let mut findings =
+            check::ask(&context.client, CheckRequest::default()).await?.ok_or_else(check::too_old)?.findings;
+        if !self.session.plan().images.is_empty() {
+            // Local images are never pushed. A task that really lacks its image has a finding of its own.
+            findings.retain(|finding| finding.name != "missing-image" || is_failure(finding));
+        }
+        let mut text = vec![String::new()];
+        text.extend(lines(&findings, Detail::Brief));
+        text.push(if findings.is_empty() {
+            "No findings.".to_owned()
+        } else {
+            format!("Findings: {}.", counts(&findings))
+        });
+        text.push(String::new());
+        let width = rows.iter().map(|(label, _)| label.len()).max().unwrap_or(0);
+        text.extend(rows.iter().map(|(label, value)| format!("{label:width$}  {value}")));
+        text.push(String::new());
+        print(&check::painted(&text, &context.screen))
+    }
+}

@@ -1,0 +1,154 @@
+//! Deploys a project's stack to the cluster. The project's files are only read, and the tools get neither the user's credentials nor
+//! the stack's real state. docs/guides/dev-isolation.md describes the defences.
+
+mod cdk;
+mod cloudformation;
+mod endpoint;
+mod environment;
+mod files;
+mod package_logins;
+mod progress;
+mod terraform;
+mod tool;
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use drydock_client::client::Kind;
+use drydock_client::context::Context;
+use drydock_client::failure::Failure;
+use drydock_client::output::words::name_of;
+use drydock_client::pages;
+use drydock_commands::stack::source::Wanted;
+use drydock_project::plan::{Outside, Stack, Terraform};
+use drydock_proto::ecs::{ListContainerInstancesRequest, Service};
+
+/// Where a stack is deployed.
+#[derive(Debug, Clone)]
+pub struct Site {
+    /// The cluster.
+    pub context: Context,
+    /// The project's name, which a template's stack gets too.
+    pub project: String,
+    /// The project's folder.
+    pub project_folder: PathBuf,
+    /// The logins that the tools may use.
+    pub outside: Outside,
+    /// A private folder for this project in this cluster. The caches of all projects are two levels above it.
+    pub state_folder: PathBuf,
+}
+
+/// What a stack has created.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Deployed {
+    /// The ARNs of its ECS services.
+    pub services: Vec<String>,
+    /// The families of its task definitions.
+    pub families: Vec<String>,
+    /// Its outputs, except the sensitive ones.
+    pub outputs: BTreeMap<String, String>,
+}
+
+impl Deployed {
+    /// Takes a task definition's ARN, or a family with or without a revision.
+    fn add_family(&mut self, definition: &str) {
+        let name = name_of(definition);
+        let family = name.split_once(':').map_or(name, |(family, _)| family).to_owned();
+        if !family.is_empty() && !self.families.contains(&family) {
+            self.families.push(family);
+        }
+    }
+
+    /// Describes those of the services that exist.
+    async fn describe_services(&self, context: &Context) -> Result<Vec<Service>, Failure> {
+        let mut services = Vec::new();
+        for arn in &self.services {
+            let client = context.client.in_region(arn.split(':').nth(3))?;
+            let cluster = arn.rsplit('/').nth(1).unwrap_or(&context.cluster);
+            match pages::services(&client, cluster, std::slice::from_ref(arn)).await {
+                Err(Failure::Ecs { exception, .. }) if exception == "ClusterNotFoundException" => {}
+                described => services.extend(described?.0),
+            }
+        }
+        Ok(services)
+    }
+}
+
+/// Whether the cluster has agents, and none of them has an engine.
+pub(super) async fn simulates_containers(context: &Context) -> Result<bool, Failure> {
+    let client = context.client.in_region(None)?;
+    let request = ListContainerInstancesRequest { cluster: context.in_cluster(), ..Default::default() };
+    let arns = client.ask(Kind::Read, request).await?.container_instance_arns;
+    let (instances, _) = pages::instances(&client, &context.cluster, &arns).await?;
+    let connected = instances.iter().filter(|instance| instance.agent_connected());
+    let versions: Vec<_> = connected.filter_map(|instance| instance.version_info.as_ref()).collect();
+    Ok(!versions.is_empty() && versions.iter().all(|version| version.docker_version.is_none()))
+}
+
+/// What a stack is deployed from.
+enum Definition<'a> {
+    Module(&'a Terraform),
+    Templates(Vec<Wanted>),
+}
+
+async fn definition<'a>(stack: &'a Stack, site: &Site) -> Result<Definition<'a>, Failure> {
+    let templates = match stack {
+        Stack::Terraform(module) => return Ok(Definition::Module(module)),
+        Stack::CloudFormation(stack) => cloudformation::read(&stack.template, &stack.parameters, site)?,
+        Stack::Cdk(app) => Box::pin(cdk::synthesize(app, site)).await?,
+        Stack::Converted(stack) => {
+            let file = site.state_folder.join("converted.yaml");
+            files::write(&file, &stack.template)?;
+            cloudformation::read(&file, &stack.parameters, site)?
+        }
+    };
+    Ok(Definition::Templates(cloudformation::prepare(templates, site)?))
+}
+
+/// Creates or updates the stack. If the future is dropped, the next call continues the work.
+///
+/// # Errors
+/// The stack is wrong or can't be isolated, a tool is missing, or the deployment fails.
+pub async fn deploy(stack: &Stack, site: &Site) -> Result<Deployed, Failure> {
+    match definition(stack, site).await? {
+        Definition::Module(module) => Box::pin(terraform::deploy(module, site)).await,
+        Definition::Templates(stacks) => Box::pin(cloudformation::deploy(&stacks, site)).await,
+    }
+}
+
+/// Prints what a deployment would change.
+///
+/// # Errors
+/// As [`deploy`].
+pub async fn plan(stack: &Stack, site: &Site) -> Result<(), Failure> {
+    match definition(stack, site).await? {
+        Definition::Module(module) => Box::pin(terraform::plan(module, site)).await,
+        Definition::Templates(stacks) => Box::pin(drydock_commands::stack::diff(&stacks)).await,
+    }
+}
+
+/// Deletes what [`deploy`] has created.
+///
+/// # Errors
+/// As [`deploy`].
+pub async fn destroy(stack: &Stack, site: &Site) -> Result<(), Failure> {
+    if let Stack::Terraform(module) = stack {
+        Box::pin(terraform::destroy(module, site)).await?;
+    }
+    // The project may have had another kind of stack before.
+    Box::pin(cloudformation::destroy(site)).await
+}
+
+/// Whether the stack must be deployed again after a change of this file.
+#[must_use]
+pub fn is_input(stack: &Stack, changed: &Path) -> bool {
+    if files::is_editors_file(changed) {
+        return false;
+    }
+    match stack {
+        Stack::Terraform(module) => terraform::is_input(module, changed),
+        Stack::CloudFormation(stack) => cloudformation::is_input(&stack.template, changed),
+        Stack::Cdk(app) => cdk::is_input(app, changed),
+        Stack::Converted(_) => false,
+    }
+}

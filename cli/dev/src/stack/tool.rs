@@ -1,0 +1,139 @@
+//! Runs a tool so that it can outlive this process and save its state.
+//!
+//! The tool writes to a file, because a broken pipe would kill it. It shares our lock on that file, so the next run waits for it.
+
+use std::collections::VecDeque;
+use std::fs::{File, TryLockError};
+use std::io::{BufRead as _, BufReader, Read as _};
+use std::path::{Path, PathBuf};
+use std::process::{ExitStatus, Stdio};
+use std::time::{Duration, Instant};
+
+use drydock_client::failure::Failure;
+use drydock_client::output::Screen;
+use rustix::process::{Pid, Signal, kill_process, kill_process_group};
+use tokio::process::{Child, Command};
+
+use super::Site;
+use super::endpoint::Endpoint;
+use super::environment::{self, Purpose};
+use super::files::{self, cannot};
+
+const POLL: Duration = Duration::from_millis(100);
+/// A tool that runs longer is interrupted, and a longer wait for a lock fails.
+const RUN_MAX: Duration = Duration::from_secs(60 * 60);
+/// A longer line of output is split.
+const LINE_BYTES_MAX: usize = 1 << 20;
+/// A failure shows this many of the last lines.
+const TAIL_LINES: usize = 40;
+
+/// The exclusive right to run tools in a state folder.
+pub(super) struct Runner {
+    pub(super) endpoint: Endpoint,
+    /// The state folder's path without links, as the tools see it.
+    pub(super) folder: PathBuf,
+    log: File,
+    log_path: PathBuf,
+    pub home: PathBuf,
+}
+
+/// How a tool has ended.
+pub(super) struct Ending {
+    pub(super) status: ExitStatus,
+    pub(super) last_lines: String,
+}
+
+/// Interrupts the tool as Ctrl-C would, when nobody waits for it any more.
+struct Running(Child);
+
+impl Drop for Running {
+    fn drop(&mut self) {
+        if let Some(id) = self.0.id().and_then(|id| Pid::from_raw(id.cast_signed())) {
+            // A download has no group of its own. If both calls fail, the tool has just ended.
+            let _ = kill_process_group(id, Signal::INT).or_else(|_| kill_process(id, Signal::INT));
+        }
+    }
+}
+
+/// Locks a file, and says so if it must wait for the `holder`.
+pub(super) async fn lock(path: &Path, holder: &str, screen: &Screen) -> Result<File, Failure> {
+    let file = File::options().create(true).append(true).open(path).map_err(cannot("open", path))?;
+    let start = Instant::now();
+    let mut notice = Some(format!("Waiting for {holder} to end."));
+    while start.elapsed() < RUN_MAX {
+        match file.try_lock() {
+            Ok(()) => return Ok(file),
+            Err(TryLockError::Error(error)) => return Err(cannot("lock", path)(error)),
+            Err(TryLockError::WouldBlock) => tokio::time::sleep(POLL).await,
+        }
+        if let Some(notice) = notice.take() {
+            screen.note(&notice);
+        }
+    }
+    Err(Failure::Wait(format!("timed out while waiting for {holder}, which has locked {}", path.display())))
+}
+
+impl Runner {
+    pub(super) async fn open(site: &Site) -> Result<Self, Failure> {
+        let endpoint = Endpoint::find(&site.context).await?;
+        files::create_folder(&site.state_folder)?;
+        let folder = site.state_folder.canonicalize().map_err(cannot("find", &site.state_folder))?;
+        let log_path = folder.join("tool.log");
+        let log = lock(&log_path, "the previous deployment", &site.context.screen).await?;
+        let home = folder.join("home");
+        environment::prepare_home(&home)?;
+        Ok(Self { endpoint, folder, log, log_path, home })
+    }
+
+    pub(super) fn command(&self, program: &Path, folder: &Path, purpose: Purpose) -> Command {
+        let mut command = Command::new(program);
+        command.env_clear().envs(environment::variables(purpose, &self.endpoint, &self.home));
+        command.current_dir(folder).env("PWD", folder).stdin(Stdio::null());
+        // A second interrupt makes Terraform quit without saving, so it must not get the terminal's as well as ours. Downloads stay in
+        // the foreground, where Git can ask for a passphrase.
+        if purpose != Purpose::Download {
+            command.process_group(0);
+        }
+        command
+    }
+
+    /// Runs a command. The observer gets each line of its output, and `None` whenever there is no new line.
+    pub(super) async fn run(
+        &self,
+        command: &mut Command,
+        mut observe: impl FnMut(Option<&str>),
+    ) -> Result<Ending, Failure> {
+        let program = PathBuf::from(command.as_std().get_program());
+        let output = || self.log.try_clone().map_err(cannot("open", &self.log_path));
+        self.log.set_len(0).map_err(cannot("write", &self.log_path))?;
+        let mut reader = BufReader::new(File::open(&self.log_path).map_err(cannot("open", &self.log_path))?);
+        let mut tool = Running(command.stdout(output()?).stderr(output()?).spawn().map_err(cannot("start", &program))?);
+        let start = Instant::now();
+        let mut line = Vec::new();
+        let mut tail = VecDeque::new();
+        while start.elapsed() < RUN_MAX {
+            let status = tokio::time::timeout(POLL, tool.0.wait()).await.ok();
+            loop {
+                let room = (LINE_BYTES_MAX - line.len()) as u64;
+                reader.by_ref().take(room).read_until(b'\n', &mut line).map_err(cannot("read", &self.log_path))?;
+                let is_complete = line.ends_with(b"\n") || line.len() == LINE_BYTES_MAX || status.is_some();
+                if line.is_empty() || !is_complete {
+                    break;
+                }
+                let text = String::from_utf8_lossy(&line).trim_end().to_owned();
+                line.clear();
+                observe(Some(&text));
+                if tail.len() == TAIL_LINES {
+                    tail.pop_front();
+                }
+                tail.push_back(text);
+            }
+            if let Some(status) = status {
+                let status = status.map_err(cannot("wait for", &program))?;
+                return Ok(Ending { status, last_lines: Vec::from(tail).join("\n").trim().to_owned() });
+            }
+            observe(None);
+        }
+        Err(Failure::Wait(format!("{} timed out. Its output is in {}", files::name(&program), self.log_path.display())))
+    }
+}

@@ -1,0 +1,105 @@
+//! Prints each new failure once, and says which resources are only recorded as they are created. AWS's responses have no place for
+//! either, so whoever applies a stack reads them here.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::{Duration, Instant};
+
+use drydock_client::client::{Client, Kind};
+use drydock_proto::control::{CheckRequest, Finding, SurveyRequest, Verdict};
+use drydock_words::findings::{dismissal, in_short, is_failure, label, subject};
+use drydock_words::warnings;
+
+use super::console::Console;
+
+/// The time between two questions, and the longest wait for an answer.
+const ASK_EVERY: Duration = Duration::from_secs(2);
+/// A stack that is half applied lacks routes and policies, so a prediction is printed only once it has stood for this long.
+const SETTLING: Duration = Duration::from_secs(10);
+/// A failure that was absent from so many looks is printed again when it returns. A crash loop has shorter pauses.
+const FORGOTTEN_AFTER_LOOKS: u32 = 30;
+
+/// What is remembered between two looks.
+#[derive(Debug, Default)]
+pub struct Warnings {
+    recorded: BTreeSet<String>,
+    failures: BTreeMap<String, Sighting>,
+    asked: Option<Instant>,
+}
+
+#[derive(Debug)]
+struct Sighting {
+    since: Instant,
+    missed_looks: u32,
+    is_printed: bool,
+}
+
+impl Warnings {
+    /// One look. If it fails, a later one tries again.
+    pub async fn look(&mut self, client: &Client, console: &Console) {
+        if self.asked.is_some_and(|asked| asked.elapsed() < ASK_EVERY) {
+            return;
+        }
+        let client = client.patient(ASK_EVERY);
+        let (survey, check) = tokio::join!(
+            client.ask(Kind::Read, SurveyRequest { all_recorded: false }),
+            client.ask(Kind::Read, CheckRequest { allow_stale: true, ..CheckRequest::default() }),
+        );
+        self.asked = Some(Instant::now());
+        if let Ok(survey) = survey {
+            let recorded: BTreeSet<String> = survey.recorded_resources.iter().map(warnings::recorded).collect();
+            recorded.difference(&self.recorded).for_each(|line| console.line(&format!("warning: {line}")));
+            self.recorded = recorded;
+        }
+        if let Ok(check) = check {
+            self.news(&check.findings, Instant::now()).iter().for_each(|line| console.line(line));
+        }
+    }
+
+    fn news(&mut self, findings: &[Finding], now: Instant) -> Vec<String> {
+        self.failures.values_mut().for_each(|sighting| sighting.missed_looks += 1);
+        let mut lines = Vec::new();
+        for finding in findings.iter().filter(|finding| is_failure(finding)) {
+            let is_prediction = finding.verdict() == Verdict::WouldFailOnAws;
+            // The cause of a live failure has counts and times, which keep changing.
+            let key = format!(
+                "{} {} {}",
+                dismissal(finding),
+                subject(finding),
+                if is_prediction { &finding.cause } else { "" }
+            );
+            let sighting =
+                self.failures.entry(key).or_insert(Sighting { since: now, missed_looks: 0, is_printed: false });
+            sighting.missed_looks = 0;
+            if !sighting.is_printed && (!is_prediction || now >= sighting.since + SETTLING) {
+                sighting.is_printed = true;
+                lines.push(format!("{}: {}", label(finding.verdict()), in_short(finding)));
+            }
+        }
+        self.failures.retain(|_, sighting| {
+            sighting.missed_looks == 0 || (sighting.is_printed && sighting.missed_looks < FORGOTTEN_AFTER_LOOKS)
+        });
+        lines
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Duration, Finding, Instant, Verdict, Warnings};
+
+    #[test]
+    fn a_failure_is_printed_once_a_prediction_once_it_has_settled_and_a_hint_never() {
+        let findings = [Verdict::FailingHere, Verdict::WouldFailOnAws, Verdict::Hint].map(|verdict| Finding {
+            name: format!("{verdict:?}"),
+            verdict: verdict.into(),
+            ..Finding::default()
+        });
+        let start = Instant::now();
+        let mut warnings = Warnings::default();
+        let mut look = |findings: &[Finding], seconds| warnings.news(findings, start + Duration::from_secs(seconds));
+        assert!(matches!(&look(&findings, 0)[..], [line] if line.starts_with("failing here: ")));
+        assert!(look(&[], 2).is_empty());
+        assert!(look(&findings, 12).is_empty());
+        assert!(matches!(&look(&findings, 22)[..], [line] if line.starts_with("would fail on AWS: ")));
+        assert!(look(&findings, 60).is_empty());
+    }
+}

@@ -1,0 +1,117 @@
+//! Lists and reads a project's files within bounds. It never reads outside the project's folder.
+
+use std::cell::{Cell, RefCell};
+use std::collections::{BTreeSet, VecDeque};
+use std::fmt::Display;
+use std::path::{Path, PathBuf};
+
+use drydock_client::load::request::read_text;
+
+use crate::project::file_name;
+
+/// Files and folders that are listed, the shallowest first. A note says if there are more.
+const ENTRIES_MAX: usize = 100_000;
+/// Levels of folders. Deeper folders aren't searched.
+const DEPTH_MAX: usize = 8;
+/// Bytes that are read in all. A note says if further files were skipped.
+const READ_BYTES_MAX: usize = 256 << 20;
+/// Further notes are dropped.
+const NOTES_MAX: usize = 10;
+/// Folders of dependencies and generated files.
+const SKIPPED: [&str; 8] =
+    ["node_modules", "vendor", "venv", "site-packages", "__pycache__", "target", "dist", "cdk.out"];
+/// The only hidden folders that are searched.
+const HIDDEN: [&str; 5] = [".aws", ".cloudformation", ".deploy", ".docker", ".infra"];
+
+pub(super) struct Files {
+    pub root: PathBuf,
+    /// Absolute paths, by depth and then by name.
+    pub paths: Vec<PathBuf>,
+    bytes_read: Cell<usize>,
+    notes: RefCell<BTreeSet<String>>,
+}
+
+impl Files {
+    pub(super) fn find(root: &Path) -> Self {
+        let mut files =
+            Self { root: root.to_owned(), paths: Vec::new(), bytes_read: Cell::new(0), notes: RefCell::default() };
+        let mut folders = VecDeque::from([(root.to_owned(), 0)]);
+        let mut room = ENTRIES_MAX;
+        while let Some((folder, depth)) = folders.pop_front() {
+            let Some(entries) = files.or_note(&folder, folder.read_dir()) else { continue };
+            let mut paths: Vec<PathBuf> = entries.take(room).flatten().map(|entry| entry.path()).collect();
+            paths.sort();
+            room -= paths.len();
+            for path in paths {
+                if path.is_file() {
+                    files.paths.push(path);
+                } else if depth < DEPTH_MAX && is_searched(&path) {
+                    folders.push_back((path, depth + 1));
+                }
+            }
+            if room == 0 {
+                files.note(&format!("only the first {ENTRIES_MAX} files and folders were searched"));
+                break;
+            }
+        }
+        files
+    }
+
+    pub(super) fn with_extension(&self, extensions: &[&str]) -> impl Iterator<Item = &PathBuf> {
+        self.paths
+            .iter()
+            .filter(|path| path.extension().is_some_and(|found| extensions.iter().any(|wanted| found == *wanted)))
+    }
+
+    /// The content of a text file of the project. Anything else is no evidence, and gives `None`.
+    pub(super) fn text(&self, path: &Path) -> Option<String> {
+        if self.bytes_read.get() > READ_BYTES_MAX {
+            self.note(&format!("only the first {} MiB of the project's files were read", READ_BYTES_MAX >> 20));
+            return None;
+        }
+        let real_path = path.canonicalize().ok().filter(|path| path.starts_with(&self.root) && path.is_file())?;
+        let (_, text) = self.or_note(path, read_text(&real_path))?;
+        self.bytes_read.set(self.bytes_read.get() + text.len());
+        Some(text.replace("\r\n", "\n"))
+    }
+
+    pub(super) fn relative(&self, path: &Path) -> String {
+        relative(&self.root, path)
+    }
+
+    /// Turns an error into a note, because one bad file mustn't keep the others from being used.
+    pub(super) fn or_note<T>(&self, path: &Path, result: Result<T, impl Display>) -> Option<T> {
+        result.inspect_err(|error| self.note(&format!("skipped {}: {error}", self.relative(path)))).ok()
+    }
+
+    fn note(&self, text: &str) {
+        let mut notes = self.notes.borrow_mut();
+        if notes.len() < NOTES_MAX {
+            notes.insert(text.replace(char::is_control, " "));
+        }
+    }
+
+    pub(super) fn notes(&self) -> BTreeSet<String> {
+        self.notes.take()
+    }
+}
+
+fn is_searched(path: &Path) -> bool {
+    let name = file_name(path);
+    let is_wanted =
+        if name.starts_with('.') { HIDDEN.contains(&name.as_str()) } else { !SKIPPED.contains(&name.as_str()) };
+    is_wanted && path.is_dir() && !path.is_symlink()
+}
+
+/// The way from a folder to a path. Both are absolute.
+pub(super) fn relative(folder: &Path, path: &Path) -> String {
+    let shared = folder.iter().zip(path).take_while(|(left, right)| left == right).count();
+    let mut way: PathBuf = folder.iter().skip(shared).map(|_| "..").collect();
+    way.extend(path.iter().skip(shared));
+    if folder == path { ".".to_owned() } else { way.display().to_string() }
+}
+
+/// The folder that a file is in.
+pub(super) fn folder_of(file: &Path) -> &Path {
+    file.parent().unwrap_or(file)
+}

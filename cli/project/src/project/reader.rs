@@ -1,0 +1,174 @@
+//! Checks a project's name, stack and paths against the disk, and assembles its plan.
+
+use std::path::{Path, PathBuf};
+
+use drydock_access::outside::validate;
+use drydock_client::failure::Failure;
+use drydock_client::load::Source;
+use drydock_proto::control::OutsidePolicy;
+use drydock_words::nearest::nearest;
+
+use super::{NAME_CHARS_MAX, Shell, file_name, resolve, shape, valid_name};
+use crate::compose;
+use crate::plan::{Cdk, CloudFormation, Outside, Plan, SetupCommand, Stack, Terraform};
+
+/// Entries of a folder that are compared with a misspelled name. Further entries aren't suggested.
+const SUGGESTIONS_MAX: usize = 1_000;
+
+/// A project file. Its methods take the key that an error points to, such as `images.web.build`.
+pub(super) struct Reader<'a> {
+    pub folder: &'a Path,
+    pub source: &'a Source,
+    pub shell: Shell<'a>,
+}
+
+impl Reader<'_> {
+    pub(super) fn plan(&self, project: shape::Project) -> Result<Plan, Failure> {
+        if let Some(name) = project.name.as_ref().filter(|name| valid_name(name) != **name) {
+            let rule = format!(
+                "a name has up to {NAME_CHARS_MAX} small letters, digits and inner hyphens, and begins with a letter"
+            );
+            return Err(self.wrong("name", &format!("{rule}; try {}", valid_name(name))));
+        }
+        let mut plan = match (project.terraform, project.cloudformation, project.cdk, project.compose) {
+            (Some(module), None, None, None) => self.new_plan(project.name, self.terraform(module)?),
+            (None, Some(template), None, None) => self.new_plan(project.name, self.cloudformation(template)?),
+            (None, None, Some(app), None) => self.new_plan(project.name, self.cdk(app)?),
+            (None, None, None, Some(files)) => self.compose(project.name, files)?,
+            _ => {
+                return Err(self.wrong("", "a project needs exactly one of terraform, cloudformation, cdk and compose"));
+            }
+        };
+        for (name, image) in &project.images {
+            self.add_image(&mut plan, name, image)?;
+        }
+        for (name, service) in project.services {
+            self.add_service(&mut plan, &name, service)?;
+        }
+        for (index, setup) in project.setup.into_iter().enumerate() {
+            self.check_one_service(&format!("setup[{index}].service"), &setup.service)?;
+            plan.setup.push(SetupCommand { service: setup.service, command: setup.command });
+        }
+        plan.outside = self.outside(&project.outside)?;
+        Ok(plan)
+    }
+
+    fn outside(&self, settings: &shape::Outside) -> Result<Outside, Failure> {
+        let policy = OutsidePolicy {
+            allowed_hosts: settings.allow.iter().map(|host| host.trim_end_matches('.').to_ascii_lowercase()).collect(),
+            withholds_registry_logins: settings.registry_logins == shape::Switch::False,
+        };
+        validate(&policy).map_err(|error| self.wrong("outside.allow", &error.message))?;
+        Ok(Outside {
+            policy,
+            withholds_terraform_logins: settings.terraform_logins == shape::Switch::False,
+            withholds_package_logins: settings.package_logins == shape::Switch::False,
+        })
+    }
+
+    fn new_plan(&self, name: Option<String>, stack: Stack) -> Plan {
+        Plan {
+            name: name.unwrap_or_else(|| valid_name(&file_name(self.folder))),
+            folder: self.folder.to_owned(),
+            sources: Vec::new(),
+            stack,
+            images: Vec::new(),
+            rules: Vec::new(),
+            ports: Vec::new(),
+            setup: Vec::new(),
+            outside: Outside::default(),
+            notes: Vec::new(),
+        }
+    }
+
+    fn terraform(&self, module: shape::Terraform) -> Result<Stack, Failure> {
+        let folder = self.subfolder("terraform.folder", module.folder.as_deref())?;
+        let is_code =
+            |name: &str| [".tf", ".tf.json", ".tofu", ".tofu.json"].iter().any(|ending| name.ends_with(ending));
+        if !names_in(&folder).any(|name| is_code(&name)) {
+            return Err(self.wrong("terraform.folder", &format!("{} has no .tf file", self.shown(&folder))));
+        }
+        let var_files = self.files("terraform.var_files", &module.var_files)?;
+        Ok(Stack::Terraform(Terraform { folder, variables: module.variables, var_files }))
+    }
+
+    fn cloudformation(&self, stack: shape::CloudFormation) -> Result<Stack, Failure> {
+        let template = self.file("cloudformation.template", self.folder, &stack.template)?;
+        let parameters = stack.parameters.into_iter().map(|(name, items)| (name, items.join(","))).collect();
+        Ok(Stack::CloudFormation(CloudFormation { template, parameters }))
+    }
+
+    fn cdk(&self, app: shape::Cdk) -> Result<Stack, Failure> {
+        let folder = self.subfolder("cdk.folder", app.folder.as_deref())?;
+        self.file("cdk.folder", &folder, "cdk.json")?;
+        Ok(Stack::Cdk(Cdk { folder, context: app.context, stack: app.stack }))
+    }
+
+    fn compose(&self, name: Option<String>, stack: shape::Compose) -> Result<Plan, Failure> {
+        let files = self.files("compose.files", &stack.files)?;
+        let env_files = self.files("compose.env_files", &stack.env_files)?;
+        let folder = self.folder.to_owned();
+        compose::plan(&compose::Source { folder, files, profiles: stack.profiles, env_files, name })
+    }
+
+    pub(super) fn wrong(&self, key: &str, message: &str) -> Failure {
+        self.source.wrong([(key, message)]).into()
+    }
+
+    pub(super) fn check_one_service(&self, key: &str, name: &str) -> Result<(), Failure> {
+        if name.is_empty() || name.contains(['*', '?']) {
+            return Err(self.wrong(key, &format!("this needs the name of one service, which {name:?} isn't")));
+        }
+        Ok(())
+    }
+
+    /// A file or a folder that exists.
+    pub(super) fn existing(&self, key: &str, base: &Path, text: &str) -> Result<PathBuf, Failure> {
+        let path = match text.strip_prefix("~/").zip((self.shell)("HOME")) {
+            Some((rest, home)) => resolve(&base.join(home), rest),
+            None if text.is_empty() => return Err(self.wrong(key, "the path is empty")),
+            None => resolve(base, text),
+        };
+        let message = match path.try_exists() {
+            Ok(true) => return Ok(path),
+            Ok(false) => format!("{} doesn't exist{}", self.shown(&path), self.suggestion(&path, text)),
+            Err(error) => format!("can't open {}: {error}", self.shown(&path)),
+        };
+        Err(self.wrong(key, &message))
+    }
+
+    fn suggestion(&self, path: &Path, text: &str) -> String {
+        if text.contains('\\') {
+            return "; separate folders with /".to_owned();
+        }
+        let names: Vec<String> = names_in(&path.with_file_name("")).take(SUGGESTIONS_MAX).collect();
+        match nearest(&file_name(path), names.iter().map(String::as_str)) {
+            Some(name) => format!("; did you mean {}?", self.shown(&path.with_file_name(name))),
+            None => String::new(),
+        }
+    }
+
+    /// A folder that exists. The default is the project's folder.
+    pub(super) fn subfolder(&self, key: &str, text: Option<&str>) -> Result<PathBuf, Failure> {
+        let path = self.existing(key, self.folder, text.unwrap_or("."))?;
+        if path.is_dir() { Ok(path) } else { Err(self.wrong(key, &format!("{} isn't a folder", self.shown(&path)))) }
+    }
+
+    pub(super) fn file(&self, key: &str, base: &Path, text: &str) -> Result<PathBuf, Failure> {
+        let path = self.existing(key, base, text)?;
+        if path.is_file() { Ok(path) } else { Err(self.wrong(key, &format!("{} isn't a file", self.shown(&path)))) }
+    }
+
+    pub(super) fn files(&self, key: &str, texts: &[String]) -> Result<Vec<PathBuf>, Failure> {
+        texts.iter().enumerate().map(|(index, text)| self.file(&format!("{key}[{index}]"), self.folder, text)).collect()
+    }
+
+    fn shown(&self, path: &Path) -> String {
+        let relative = path.strip_prefix(self.folder).ok().filter(|_| path != self.folder);
+        relative.unwrap_or(path).display().to_string()
+    }
+}
+
+fn names_in(folder: &Path) -> impl Iterator<Item = String> + use<> {
+    folder.read_dir().into_iter().flatten().flatten().map(|entry| file_name(&entry.path()))
+}

@@ -1,0 +1,91 @@
+//! Adds what a live cluster knows about a scenario's deployments: findings, memory, signals, images and traffic. Changes nothing.
+
+mod findings;
+mod traffic;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use drydock_client::failure::Failure;
+use drydock_proto::control::CheckDeploymentResponse;
+use drydock_simulator::rehearsal::Materials;
+use drydock_simulator::rehearsal::pace::Memory;
+use drydock_simulator::rehearsal::pace::hazards::{Assessment, Candidate, assess};
+use drydock_simulator::rehearsal::scenario::{HazardKind, Scenario};
+
+use super::images;
+use super::live::Live;
+use super::origin::Origin;
+
+/// Deployments of a scenario that are examined. The others are listed as not checked.
+const DEPLOYMENTS_MAX: usize = 50;
+
+/// Evidence that can't be read doesn't stop a rehearsal, and is listed as not checked.
+pub(super) async fn gather(
+    origin: Origin<'_>,
+    live: &Live,
+    memory: &Memory,
+    scenario: &mut Scenario,
+    materials: &mut Materials,
+) {
+    let mut total = Assessment::default();
+    let mut missing_images = Vec::new();
+    let mut positions = BTreeMap::<&str, usize>::new();
+    for (count, deploy) in scenario.events.iter().filter_map(|event| event.deploy.as_ref()).enumerate() {
+        if count == DEPLOYMENTS_MAX {
+            total.unchecked.push(format!("the configuration of all but the first {DEPLOYMENTS_MAX} deployments"));
+            break;
+        }
+        let service = deploy.service.as_str();
+        let position = positions.entry(service).or_default();
+        *position += 1;
+        // Such a name counts the rehearsal's revisions, not the cluster's.
+        if let Some(revision) = deploy.request.as_ref().and_then(|request| request.task_definition.as_ref())
+            && deploy.task_definition.is_none()
+        {
+            total.unchecked.push(format!("the configuration of {revision} (the event names no file)"));
+            continue;
+        }
+        let name = scenario.definition_after(service, *position);
+        let Some(definition) = name.and_then(|name| materials.definitions.get(name)) else { continue };
+        let candidate = Candidate { service, deploy: *position, definition };
+        let response = match origin {
+            Origin::Drydock(context) => {
+                Box::pin(findings::check(context, scenario, &candidate, deploy, &mut total)).await
+            }
+            Origin::Aws(_) => CheckDeploymentResponse::default(),
+        };
+        let observed = assess(&candidate, memory, &response.containers, scenario, materials);
+        total.hazards.extend(observed.hazards.into_iter().filter(|hazard| !is_dismissed(hazard.kind, &response)));
+        total.unchecked.extend(observed.unchecked);
+        missing_images.extend(response.missing_images);
+    }
+    total.hazards.sort_by_key(|hazard| (!hazard.fails, hazard.kind));
+    scenario.hazards.extend(total.hazards);
+    scenario.unchecked.extend(total.unchecked);
+    if let Origin::Drydock(context) = origin {
+        Box::pin(images::ask(context, live, &memory.tasks, &missing_images, scenario, materials)).await;
+        Box::pin(traffic::observe(context, live, scenario, materials)).await;
+    }
+    let mut seen = BTreeSet::new();
+    scenario.unchecked.retain(|gap| seen.insert(gap.clone()));
+}
+
+fn is_dismissed(kind: HazardKind, response: &CheckDeploymentResponse) -> bool {
+    response.dismissed_names.iter().any(|name| {
+        matches!(
+            (kind, name.as_str()),
+            (HazardKind::OutOfMemory, "memory-at-limit") | (HazardKind::SigtermIgnored, "sigterm-ignored")
+        )
+    })
+}
+
+/// Why a read has failed, as a clause.
+fn reason(failure: Failure) -> String {
+    match failure.unless_unimplemented() {
+        Ok(()) => "the controller's release can't check them".to_owned(),
+        Err(failure) if failure.is_denial() => {
+            "you lack the permission, or the controller's release is older".to_owned()
+        }
+        Err(failure) => failure.to_string(),
+    }
+}

@@ -1,0 +1,144 @@
+//! The copies of whole tables in an engine's database. A copy is filled in steps, and only for a request of its own table, so a large
+//! table doesn't delay the requests of other tables.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use drydock_kit::{Document as _, Scope, State};
+use drydock_storage::dynamodb::definition::{Definition, Layout};
+use drydock_storage::dynamodb::store::{self, TableItem};
+
+use super::database::{Database, Result};
+use super::plan::{Plan, alias};
+use crate::host::view::Version;
+
+/// A step ends after this many items, or bytes of their JSON.
+const STEP_ITEMS_MAX: usize = 100;
+const STEP_BYTES_MAX: usize = 256 * 1_024;
+
+#[derive(Default)]
+pub(super) struct Copies {
+    /// By alias.
+    tables: BTreeMap<String, TableCopy>,
+    /// The version that the copies are equal to, except for the items that they still have to load.
+    version: Option<Arc<Version>>,
+}
+
+struct TableCopy {
+    scope: Scope,
+    name: String,
+    id: String,
+    layout: Layout,
+    /// The key from which no item has been loaded yet.
+    unread_from: Option<String>,
+    /// The keys of the items that have been written since they were loaded.
+    outdated: BTreeSet<String>,
+}
+
+impl Copies {
+    pub(super) fn count(&self) -> usize {
+        self.tables.len()
+    }
+
+    /// Takes one step towards the copies that a request needs, and returns whether they are complete. It never returns to an
+    /// older version, which would undo the steps of other requests.
+    pub(super) fn advance(&mut self, database: &Database, plan: &Plan, version: &Arc<Version>) -> Result<bool> {
+        let newest = Arc::clone(self.version.as_ref().filter(|own| own.index > version.index).unwrap_or(version));
+        self.follow(database, &newest)?;
+        self.step(database, plan, &newest.state)
+    }
+
+    /// Makes a request's copies equal to its version.
+    pub(super) fn complete(&mut self, database: &Database, plan: &Plan, version: &Arc<Version>) -> Result<()> {
+        self.follow(database, version)?;
+        while !self.step(database, plan, &version.state)? {}
+        Ok(())
+    }
+
+    fn step(&mut self, database: &Database, plan: &Plan, state: &State) -> Result<bool> {
+        for (alias, target) in &plan.tables {
+            let mut copy = match self.tables.remove(alias) {
+                Some(copy) if copy.layout == target.definition.layout => copy,
+                other => {
+                    other.map_or(Ok(()), |outdated| database.drop_table(alias, &outdated.layout))?;
+                    TableCopy::create(database, alias, &plan.scope, &target.definition)?
+                }
+            };
+            let items = copy.next_items(state);
+            database.load(alias, &copy.layout, &items)?;
+            let is_complete = copy.unread_from.is_none() && copy.outdated.is_empty();
+            self.tables.insert(alias.clone(), copy);
+            if !is_complete {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    /// Notes the differences to another version, which may also be an older one. A deleted item is removed at once, because only the
+    /// earlier version has the attributes of its key.
+    fn follow(&mut self, database: &Database, wanted: &Arc<Version>) -> Result<()> {
+        let Some(copied) = self.version.replace(Arc::clone(wanted)) else { return Ok(()) };
+        let before = copied.state.all_documents();
+        let after = wanted.state.all_documents();
+        let mut checked = BTreeSet::new();
+        for document in after.changed_since(&before).filter(|document| *document.kind == *TableItem::KIND) {
+            let Some((table_id, key)) = store::split_name(&document.name) else { continue };
+            let alias = alias(table_id);
+            let Some(copy) = self.tables.get_mut(&alias) else { continue };
+            if checked.insert(table_id) && !copy.exists_in(&wanted.state) {
+                database.drop_table(&alias, &copy.layout)?;
+                self.tables.remove(&alias);
+            } else if wanted.state.document_row(document).is_some() {
+                copy.outdated.insert(key.to_owned());
+            } else if let Some(item) = store::item(&copied.state, &copy.scope, table_id, key) {
+                copy.outdated.remove(key);
+                database.remove(&alias, &copy.layout, &item.json)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+impl TableCopy {
+    fn create(database: &Database, alias: &str, scope: &Scope, table: &Definition) -> Result<Self> {
+        database.create_table(alias, &table.layout)?;
+        database.prepare_for_scans(alias)?;
+        Ok(Self {
+            scope: scope.clone(),
+            name: table.table_name.clone(),
+            id: table.table_id.clone(),
+            layout: table.layout.clone(),
+            unread_from: Some(String::new()),
+            outdated: BTreeSet::new(),
+        })
+    }
+
+    fn exists_in(&self, state: &State) -> bool {
+        Definition::find(state, &self.scope, &self.name).is_some_and(|table| table.table_id == self.id)
+    }
+
+    /// The JSON of the items for one step.
+    fn next_items(&mut self, state: &State) -> Vec<String> {
+        let is_full = |items: &[String]| {
+            items.len() >= STEP_ITEMS_MAX || items.iter().map(String::len).sum::<usize>() >= STEP_BYTES_MAX
+        };
+        let mut items = Vec::new();
+        if let Some(first_key) = self.unread_from.take() {
+            for (key, item) in store::items(state, &self.scope, &self.id, &first_key) {
+                if is_full(&items) {
+                    self.unread_from = Some(key.to_owned());
+                    break;
+                }
+                self.outdated.remove(key);
+                items.push(item.json);
+            }
+        }
+        while !is_full(&items)
+            && let Some(key) = self.outdated.pop_first()
+        {
+            items.extend(store::item(state, &self.scope, &self.id, &key).map(|item| item.json));
+        }
+        items
+    }
+}

@@ -1,0 +1,197 @@
+//! DynamoDB's items. The state stores them, and the library dynoxide evaluates the requests: reads on any controller, and writes on the
+//! leader. `controller/services/README.md` gives the reasons.
+
+mod checks;
+mod copies;
+mod database;
+mod engine;
+mod locks;
+mod plan;
+mod upgrade;
+mod worker;
+mod writes;
+
+use std::sync::Arc;
+
+use drydock_access::permissions::Permission;
+use drydock_kit::proto::recorded;
+use drydock_kit::{SCHEMA_KEPT_DATA, Scope};
+use drydock_requests::{Request, Response};
+use drydock_state::Command;
+use drydock_storage::dynamodb::{access, adoption};
+use engine::Evaluation;
+use plan::Plan;
+use prost::Message as _;
+use serde_json::{Value, json};
+use worker::Worker;
+
+use crate::host::answers::{Answer, unexpected};
+use crate::host::caller::Caller;
+use crate::host::errors::ApiError;
+use crate::host::view::Version;
+use crate::{Client, Hooks, Host, Lane};
+
+/// The operations that the state serves by itself until an upgrade has ended.
+const RELEASED: [&str; 3] = ["DeleteItem", "GetItem", "PutItem"];
+/// The timers' calls that run at a time. Further calls wait.
+const TIMER_CALLS_MAX: usize = 16;
+/// Longer JSON is parsed and written on a blocking thread.
+const INLINE_BYTES_MAX: usize = 64 * 1_024;
+
+#[derive(Default)]
+pub(super) struct DynamoDb {
+    /// For requests that name their keys, which must not wait while a table is copied or scanned.
+    by_key: Worker,
+    by_table: Worker,
+    locks: locks::Locks,
+}
+
+/// The permissions for a request about items, which can need several actions. The list is empty for any other request.
+pub fn permissions(scope: &Scope, (package, operation): (&str, &str), fields: &Value) -> Vec<Permission> {
+    if package != "dynamodb" || !access::is_about_items(operation) {
+        return Vec::new();
+    }
+    let accesses = access::of(operation, fields);
+    let mut needed: Vec<_> = accesses.iter().map(|access| (access.action, access.resource(scope))).collect();
+    needed.sort_unstable();
+    needed.dedup();
+    needed.iter().map(|(action, resource)| Permission::on(&format!("dynamodb:{action}"), resource)).collect()
+}
+
+fn fields(request: &Request) -> Result<Value, ApiError> {
+    request.fields().map_err(|_| unexpected(request.name().1))
+}
+
+fn respond(request: &Request, json: String) -> Result<Response, ApiError> {
+    request.decode_response(&recorded::Answer { json }.encode_to_vec()).map_err(|_| unexpected(request.name().1))
+}
+
+/// Whether the engine serves a request.
+fn needs_engine(host: &dyn Host, request: &Request) -> bool {
+    let operation = request.name().1;
+    access::is_about_items(operation) && (host.schema() >= SCHEMA_KEPT_DATA || !RELEASED.contains(&operation))
+}
+
+/// Works on this many bytes of JSON. Megabytes would keep an async thread from the controllers' heartbeats.
+async fn compute<T: Send + 'static>(bytes: usize, work: impl FnOnce() -> T + Send + 'static) -> Result<T, ApiError> {
+    if bytes <= INLINE_BYTES_MAX {
+        return Ok(work());
+    }
+    tokio::task::spawn_blocking(work).await.map_err(|_| unexpected("a large request of DynamoDB"))
+}
+
+async fn plan_in(version: Arc<Version>, request: Request, scope: Scope) -> Result<Plan, ApiError> {
+    let bytes = request.encoded_len();
+    let work = move || -> Result<Plan, ApiError> {
+        Ok(Plan::new(&version.state, &scope, request.name().1, fields(&request)?)?)
+    };
+    compute(bytes, work).await?
+}
+
+/// Looks up a request's tables, and adopts those of earlier releases.
+async fn plan(host: &dyn Host, request: &Request, caller: &Caller) -> Result<Arc<Plan>, ApiError> {
+    let scope = &caller.scope;
+    let mut version = host.view().now();
+    let mut plan = plan_in(Arc::clone(&version), request.clone(), scope.clone()).await?;
+    if plan.lacks_table {
+        version = host.read_strong().await?;
+        plan = plan_in(Arc::clone(&version), request.clone(), scope.clone()).await?;
+    }
+    for target in plan.tables.values() {
+        if adoption::is_needed(&version.state, scope, &target.definition) {
+            let table = json!({ "TableName": target.definition.table_name });
+            host.call(&Caller::root(scope.clone()), "dynamodb", adoption::OPERATION, table).await?;
+            host.read_strong().await?;
+        }
+    }
+    Ok(Arc::new(plan))
+}
+
+impl DynamoDb {
+    async fn evaluate(&self, plan: Arc<Plan>, version: Arc<Version>) -> Result<Evaluation, ApiError> {
+        let worker = if plan.is_keyed { &self.by_key } else { &self.by_table };
+        worker.evaluate(plan, version).await
+    }
+
+    async fn read_items(
+        &self,
+        host: &dyn Host,
+        request: &Request,
+        caller: &Caller,
+    ) -> Result<Option<Response>, ApiError> {
+        // A lock must never be read from an old state, even while there is no leader.
+        host.read_strong().await?;
+        if !needs_engine(host, request) {
+            return Ok(None);
+        }
+        if let Some(preview) = self.preview(host, request, &caller.scope).await? {
+            return respond(request, preview.response?).map(Some);
+        }
+        let plan = plan(host, request, caller).await?;
+        respond(request, self.evaluate(plan, host.view().now()).await?.response?).map(Some)
+    }
+}
+
+#[tonic::async_trait]
+impl Hooks for DynamoDb {
+    fn packages(&self) -> &'static [&'static str] {
+        &["dynamodb"]
+    }
+
+    async fn serve_read(
+        &self,
+        host: &dyn Host,
+        request: &mut Request,
+        caller: &Caller,
+    ) -> Result<Option<Response>, ApiError> {
+        if access::is_about_items(request.name().1) { self.read_items(host, request, caller).await } else { Ok(None) }
+    }
+
+    /// PartiQL's operations count as writes, but statements that only select need no leader and no lock.
+    async fn serve_write(&self, host: &dyn Host, request: Request, client: Client<'_>) -> Result<Answer, ApiError> {
+        let operation = request.name().1;
+        let only_selects = operation.contains("Execute")
+            && access::of(operation, &fields(&request)?).iter().all(access::Access::is_select);
+        if only_selects && let Some(response) = self.read_items(host, &request, client.caller).await? {
+            return Ok(host.answer(response));
+        }
+        host.write(request, client.caller).await
+    }
+
+    async fn serve_on_leader(
+        &self,
+        host: &dyn Host,
+        request: &Request,
+        caller: &Caller,
+    ) -> Result<Option<Response>, ApiError> {
+        if !needs_engine(host, request) {
+            return Ok(None);
+        }
+        if let Some(preview) = self.preview(host, request, &caller.scope).await? {
+            let response = preview.response?;
+            if preview.writes.is_empty() {
+                return respond(request, response).map(Some);
+            }
+        }
+        respond(request, self.write(host, request, caller).await?).map(Some)
+    }
+
+    fn lane(&self, operation: &str, _: &Value) -> Option<Lane> {
+        access::is_about_items(operation).then(|| Lane { name: "dynamodb".to_owned(), width: TIMER_CALLS_MAX })
+    }
+
+    async fn serve_timer(
+        &self,
+        host: &dyn Host,
+        request: &mut Request,
+        caller: &Caller,
+    ) -> Result<Option<Command>, ApiError> {
+        if !needs_engine(host, request) {
+            return Ok(None);
+        }
+        if let Some(preview) = self.preview(host, request, &caller.scope).await? {
+            preview.response?;
+        }
+        self.command_for_timer(host, request, caller).await.map(Some)
+    }
+}

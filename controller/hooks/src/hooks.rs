@@ -1,0 +1,197 @@
+//! The places at which a service can take part in a controller's work. The defaults are those of a pure service.
+
+use drydock_leader::timers::Due;
+use drydock_model::arn::Scope;
+use drydock_model::error::AwsError;
+use drydock_requests::{Request, Response, answer, stores};
+use drydock_state::{Command, Outcome, State};
+use futures_util::future::BoxFuture;
+use http::Uri;
+use serde_json::Value;
+
+use crate::Host;
+use crate::host::answers::Answer;
+use crate::host::caller::Caller;
+use crate::host::errors::ApiError;
+
+/// The client of a write.
+pub struct Client<'a> {
+    pub caller: &'a Caller,
+    /// The address by which the client has reached the controller.
+    pub address: Option<&'a str>,
+    /// The id of the response.
+    pub request_id: Option<&'a str>,
+    /// A valid `X-Amzn-Trace-Id`.
+    pub trace_header: Option<&'a str>,
+    /// Completes when a long poll must return early.
+    pub hangup: BoxFuture<'a, ()>,
+}
+
+impl<'a> Client<'a> {
+    /// A client without HTTP headers, which leaves by dropping its call.
+    pub fn plain(caller: &'a Caller) -> Self {
+        Self { caller, address: None, request_id: None, trace_header: None, hangup: Box::pin(std::future::pending()) }
+    }
+}
+
+/// The entry that the leader is about to propose.
+#[derive(Clone, Copy)]
+pub struct Draft<'a> {
+    pub state: &'a State,
+    pub caller: &'a Caller,
+    pub seed: u128,
+}
+
+impl Draft<'_> {
+    /// The command of a request that has nothing left to seal.
+    pub fn command(self, request: Request) -> Result<Command, ApiError> {
+        Ok(answer::command(self.state, &self.caller.scope, request, self.seed)?)
+    }
+}
+
+/// Where timers' slow calls wait, beside the other timers.
+pub struct Lane {
+    pub name: String,
+    /// The calls that run at a time.
+    pub width: usize,
+}
+
+/// A route of the AWS port that needs no signature, because its URL is the secret.
+pub struct Link {
+    /// Responses are in this package's Query protocol.
+    pub package: &'static str,
+    pub method: axum::routing::MethodFilter,
+    pub route: String,
+    pub body_bytes_max: usize,
+}
+
+/// The response to a link.
+pub enum LinkResponse {
+    /// The response of the operation that the link stands for.
+    Operation {
+        operation: String,
+        fields: Value,
+    },
+    File(Vec<u8>),
+}
+
+/// Requests arrive here after the entrance and the authorization. A write passes `serve_write` or `serve_timer`, and then `check`,
+/// `prepare`, `command` and `written`. A read passes `serve_read` and `read`.
+#[allow(unused_variables, reason = "the defaults ignore their arguments")]
+#[tonic::async_trait]
+pub trait Hooks: Send + Sync {
+    /// The packages whose requests the service gets.
+    fn packages(&self) -> &'static [&'static str];
+
+    /// Takes a client's write on the controller that was asked.
+    async fn serve_write(&self, host: &dyn Host, request: Request, client: Client<'_>) -> Result<Answer, ApiError> {
+        host.write(request, client.caller).await
+    }
+
+    /// Whether the service bounds the memory of such requests itself, so that the port needn't count them while they wait.
+    fn has_own_budget(&self, request: &Request) -> bool {
+        false
+    }
+
+    /// Refuses a write that is wrong regardless of the state.
+    fn check(&self, request: &Request) -> Result<(), AwsError> {
+        stores::check(request)
+    }
+
+    /// Answers a request that needs the leader, but no entry.
+    async fn serve_on_leader(
+        &self,
+        host: &dyn Host,
+        request: &Request,
+        caller: &Caller,
+    ) -> Result<Option<Response>, ApiError> {
+        Ok(None)
+    }
+
+    /// On the leader, does what a write must wait for, and may return a request that replaces it.
+    async fn prepare(&self, host: &dyn Host, request: &Request, caller: &Caller) -> Result<Option<Request>, ApiError> {
+        Ok(None)
+    }
+
+    /// Makes a write's command, with everything sealed that must not enter the log in the clear. It may run more than once.
+    fn command(&self, host: &dyn Host, draft: Draft<'_>, request: Request) -> Result<Command, ApiError> {
+        Ok(stores::command(host.vault(), draft.state, &draft.caller.scope, request, draft.seed)?)
+    }
+
+    /// The response to a write. `state` has seen its entry.
+    fn written(&self, state: &State, scope: &Scope, request: &Request, outcome: Outcome) -> Result<Response, ApiError> {
+        Ok(stores::written(state, scope, request, outcome)?)
+    }
+
+    /// Answers a read that doesn't come from the state, or else completes its request.
+    async fn serve_read(
+        &self,
+        host: &dyn Host,
+        request: &mut Request,
+        caller: &Caller,
+    ) -> Result<Option<Response>, ApiError> {
+        Ok(None)
+    }
+
+    /// Answers a read from a version of the state.
+    fn read(&self, host: &dyn Host, state: &State, scope: &Scope, request: &Request) -> Result<Response, ApiError> {
+        host.read_state(state, scope, request)
+    }
+
+    /// Completes the request of a call that one of the service's own documents makes, before the entrance sees it.
+    fn resolve_call(&self, host: &dyn Host, due: &Due, caller: &Caller) -> Result<Option<Value>, ApiError> {
+        Ok(None)
+    }
+
+    /// The lane of a call that one of the service's own documents makes, if [`Self::relay`] carries it out.
+    fn relay_lane(&self, state: &State, due: &Due) -> Option<Lane> {
+        None
+    }
+
+    /// Carries out such a call, which may be a read, and returns the command that gives the document its response.
+    async fn relay(&self, host: &dyn Host, request: Request, caller: &mut Caller) -> Result<Command, ApiError> {
+        Err(crate::host::answers::unexpected("a relayed call"))
+    }
+
+    /// The lane of a timer's call to this service, if the call can take long.
+    fn lane(&self, operation: &str, fields: &Value) -> Option<Lane> {
+        None
+    }
+
+    /// Carries out a timer's call and returns the command that reports the result, or else completes the request.
+    async fn serve_timer(
+        &self,
+        host: &dyn Host,
+        request: &mut Request,
+        caller: &Caller,
+    ) -> Result<Option<Command>, ApiError> {
+        Ok(None)
+    }
+
+    /// On the leader, carries out a method of [`Host::tell_leader`]. `None` if the method isn't this service's.
+    async fn control(
+        &self,
+        host: &dyn Host,
+        caller: &Caller,
+        method: &str,
+        body: &[u8],
+    ) -> Option<Result<(), ApiError>> {
+        None
+    }
+
+    /// The service's route.
+    fn link(&self) -> Option<Link> {
+        None
+    }
+
+    /// Serves that route. `None` gives an empty response.
+    async fn follow_link(&self, host: &dyn Host, uri: &Uri, body: &[u8]) -> Result<Option<LinkResponse>, ApiError> {
+        Ok(None)
+    }
+
+    /// Runs on every controller, and starts again after a panic.
+    async fn run(&self, host: &dyn Host) {}
+
+    /// Runs while this controller leads, and starts again after a panic.
+    async fn lead(&self, host: &dyn Host) {}
+}

@@ -1,0 +1,332 @@
+//! Seals the values of parameters and secrets, so that neither log nor snapshot nor a dump of the state shows one, and opens
+//! them for whoever may see them. All controllers have the same key, from a file, which is read again when it changes; it is never
+//! shown. Sealing happens where a leader makes a command, opening where an answer is made: what is between is the state's.
+//!
+//! AES-256-GCM-SIV: a nonce that comes twice gives nothing away but that the same value was sealed for the same place twice,
+//! which secrets use: their version's id makes equal values equal bytes, so that the state can tell a repeated request.
+
+use std::fmt;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU8, Ordering};
+
+use aes_gcm_siv::aead::{Aead as _, Payload};
+use aes_gcm_siv::{Aes256GcmSiv, KeyInit as _, Nonce};
+use arc_swap::ArcSwap;
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use drydock_model::error::{AwsError, ExceptionName};
+use drydock_model::text_file;
+use drydock_state::row::Sealed;
+
+use crate::limits::SECRETS_KEY_FILE_BYTES_MAX;
+
+/// Bytes of a key.
+const KEY_BYTES: usize = 32;
+/// The first byte of what is sealed: how it is made up.
+const FORM: u8 = 1;
+/// Bytes that say which key it is.
+const ID_BYTES: usize = 4;
+const NONCE_BYTES: usize = 12;
+/// What comes before the ciphertext.
+const HEAD_BYTES: usize = 1 + ID_BYTES + NONCE_BYTES;
+
+/// A file with the key for secrets can't be used.
+#[derive(Debug, thiserror::Error)]
+pub enum VaultError {
+    /// It can't be read.
+    #[error("the key for secrets, {path}: {source}")]
+    Read {
+        /// Which.
+        path: PathBuf,
+        /// The system's reason.
+        source: std::io::Error,
+    },
+    /// It isn't in the form.
+    #[error("the key for secrets, {path}: {why}")]
+    Wrong {
+        /// Which.
+        path: PathBuf,
+        /// What is wrong; never with a key in it.
+        why: String,
+    },
+}
+
+/// Makes a file with a new key, readable by its owner alone. One that is there stays as it is.
+///
+/// # Errors
+/// The file can't be written, or the system has no randomness.
+pub fn make_secrets_key(path: &Path) -> std::io::Result<()> {
+    if path.exists() {
+        return Ok(());
+    }
+    let mut key = [0; KEY_BYTES];
+    getrandom::fill(&mut key).map_err(std::io::Error::other)?;
+    drydock_tls::write_private(path, format!("{}\n", STANDARD.encode(key)).as_bytes())
+}
+
+struct Key {
+    id: [u8; ID_BYTES],
+    cipher: Aes256GcmSiv,
+}
+
+/// The keys: the first seals, all open. Without any, nothing is sealed or opened.
+#[derive(Default)]
+pub struct Vault {
+    keys: ArcSwap<Vec<Key>>,
+    file: Option<PathBuf>,
+    /// Whether the other controllers can open what this one seals: [`NOT_KNOWN`], [`SHARED`] or [`ALONE`].
+    shared: AtomicU8,
+}
+
+const NOT_KNOWN: u8 = 0;
+const SHARED: u8 = 1;
+const ALONE: u8 = 2;
+
+impl fmt::Debug for Vault {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(out, "Vault({} keys)", self.keys.load().len())
+    }
+}
+
+impl Key {
+    fn new(bytes: &[u8]) -> Option<Self> {
+        let cipher = Aes256GcmSiv::new_from_slice(bytes).ok()?;
+        // The tag of nothing: says which key it is, and nothing about it.
+        let tag = cipher.encrypt(&Nonce::default(), Payload { msg: &[], aad: b"drydock key id" }).ok()?;
+        Some(Self { id: *tag.first_chunk()?, cipher })
+    }
+}
+
+impl drydock_requests::stores::Cipher for Vault {
+    fn seal(&self, place: &str, nonce: u128, value: &[u8]) -> Result<Sealed, AwsError> {
+        Self::seal(self, place, nonce, value)
+    }
+
+    fn open(&self, place: &str, sealed: &Sealed) -> Result<Vec<u8>, AwsError> {
+        Self::open(self, place, sealed)
+    }
+}
+
+impl Vault {
+    /// With the keys of a file; without a file there are none.
+    ///
+    /// # Errors
+    /// As [`Self::read`].
+    pub fn of(file: Option<&Path>) -> Result<Self, VaultError> {
+        let keys = file.map(Self::read).transpose()?.unwrap_or_default();
+        Ok(Self { keys: ArcSwap::from_pointee(keys), file: file.map(Path::to_owned), shared: AtomicU8::default() })
+    }
+
+    /// Takes the keys that the file has now; where it can't be used, those that it had stay.
+    ///
+    /// # Errors
+    /// As [`Self::read`].
+    pub async fn read_again(&self) -> Result<(), VaultError> {
+        let Some(file) = self.file.clone() else { return Ok(()) };
+        // The disk may not answer at all.
+        let read = tokio::task::spawn_blocking(move || Self::read(&file)).await;
+        // It panics only where this process ends.
+        let Ok(keys) = read else { return Ok(()) };
+        let keys = keys?;
+        if ids(&keys) != self.ids() {
+            tracing::info!(ids = ?ids(&keys), "the keys for secrets have changed");
+            self.set_shared(None);
+            self.keys.store(Arc::new(keys));
+        }
+        Ok(())
+    }
+
+    /// The contents of the key file, for a controller that joins.
+    ///
+    /// # Errors
+    /// There is no file, or the file can't be read.
+    pub async fn export(&self) -> std::io::Result<String> {
+        let bytes = tokio::fs::read(self.file.as_ref().ok_or(std::io::ErrorKind::NotFound)?).await?;
+        text_file::decode(&bytes).map(Into::into).map_err(|error| std::io::Error::other(error.to_string()))
+    }
+
+    /// Which keys it has, the one that seals first. An id says nothing about its key.
+    pub fn ids(&self) -> Vec<String> {
+        ids(&self.keys.load())
+    }
+
+    /// Nothing is sealed that the other controllers couldn't open; `None`: that isn't known yet.
+    pub fn set_shared(&self, shared: Option<bool>) {
+        let code = shared.map_or(NOT_KNOWN, |shared| if shared { SHARED } else { ALONE });
+        self.shared.store(code, Ordering::Release);
+    }
+
+    /// Whether it is known if the others can open what is sealed here. Until then nothing may be.
+    pub fn is_compared(&self) -> bool {
+        self.shared.load(Ordering::Acquire) != NOT_KNOWN
+    }
+
+    /// Reads a file of keys: 32 bytes in base64 each, a line each.
+    ///
+    /// # Errors
+    /// It can't be read, or has a line that is no key, or none.
+    fn read(path: &Path) -> Result<Vec<Key>, VaultError> {
+        use std::io::Read as _;
+        let unread = |source| VaultError::Read { path: path.to_owned(), source };
+        let mut bytes = Vec::new();
+        let file = std::fs::File::open(path).map_err(unread)?;
+        file.take(SECRETS_KEY_FILE_BYTES_MAX).read_to_end(&mut bytes).map_err(unread)?;
+        let keys = text_file::decode(&bytes).map_err(|error| error.to_string()).and_then(|text| Self::parse(&text));
+        keys.map_err(|why| VaultError::Wrong { path: path.to_owned(), why })
+    }
+
+    fn parse(text: &str) -> Result<Vec<Key>, String> {
+        let mut keys = Vec::new();
+        for (at, line) in text.lines().map(str::trim).enumerate() {
+            if line.is_empty() || line.starts_with('#') {
+                continue;
+            }
+            let bytes = STANDARD.decode(line).ok().filter(|bytes| bytes.len() == KEY_BYTES);
+            let key = bytes.and_then(|bytes| Key::new(&bytes));
+            let why =
+                || format!("line {}: a key is {KEY_BYTES} random bytes in base64: `openssl rand -base64 32`", at + 1);
+            let key = key.ok_or_else(why)?;
+            // The recipe for a new key leaves it in the file twice.
+            if keys.iter().all(|known: &Key| known.id != key.id) {
+                keys.push(key);
+            }
+        }
+        if keys.is_empty() { Err("it has no key".to_owned()) } else { Ok(keys) }
+    }
+
+    /// Seals a value for a place: it can be opened for that place alone.
+    ///
+    /// # Errors
+    /// `EncryptionFailure`: there is no key, or none that the others are known to have.
+    pub fn seal(&self, place: &str, nonce: u128, value: &[u8]) -> Result<Sealed, AwsError> {
+        let failed = || AwsError::new(ExceptionName::EncryptionFailure, "The value can't be encrypted.");
+        let keys = self.keys.load();
+        let key = keys.first().ok_or_else(|| no_key(ExceptionName::EncryptionFailure))?;
+        let refused = |text| Err(AwsError::new(ExceptionName::EncryptionFailure, text));
+        match self.shared.load(Ordering::Acquire) {
+            SHARED => {}
+            ALONE => {
+                return refused(
+                    "This controller has another key for secrets than most: all need the same secrets_key.",
+                );
+            }
+            _ => return refused("The controllers' keys for secrets have just changed: try again."),
+        }
+        let nonce: [u8; NONCE_BYTES] = *nonce.to_le_bytes().first_chunk().ok_or_else(failed)?;
+        let text = key.cipher.encrypt(&Nonce::from(nonce), Payload { msg: value, aad: place.as_bytes() });
+        let parts = [&[FORM][..], &key.id, &nonce, &text.map_err(|_| failed())?];
+        Ok(Sealed::new(parts.concat()))
+    }
+
+    /// Opens what was sealed for that place.
+    ///
+    /// # Errors
+    /// `DecryptionFailure`: there is no key, or it was sealed with another one.
+    pub fn open(&self, place: &str, sealed: &Sealed) -> Result<Vec<u8>, AwsError> {
+        let keys = self.keys.load();
+        if keys.is_empty() {
+            return Err(no_key(ExceptionName::DecryptionFailure));
+        }
+        let failed = || {
+            let text =
+                "The value was encrypted with a key that this controller doesn't have: all need the same secrets_key.";
+            AwsError::new(ExceptionName::DecryptionFailure, text)
+        };
+        let (head, text) = sealed.as_bytes().split_at_checked(HEAD_BYTES).ok_or_else(failed)?;
+        let [form, rest @ ..] = head else { return Err(failed()) };
+        let (id, nonce) = rest.split_at_checked(ID_BYTES).ok_or_else(failed)?;
+        let nonce: [u8; NONCE_BYTES] = nonce.try_into().map_err(|_| failed())?;
+        let key = keys.iter().find(|key| *form == FORM && key.id == id).ok_or_else(failed)?;
+        key.cipher.decrypt(&Nonce::from(nonce), Payload { msg: text, aad: place.as_bytes() }).map_err(|_| failed())
+    }
+}
+
+fn ids(keys: &[Key]) -> Vec<String> {
+    keys.iter().map(|key| shown(key.id)).collect()
+}
+
+fn shown(id: [u8; ID_BYTES]) -> String {
+    format!("{:08x}", u32::from_be_bytes(id))
+}
+
+/// The id of the key that a value was sealed with.
+pub fn key_of(sealed: &Sealed) -> Option<String> {
+    let (form, rest) = sealed.as_bytes().split_first()?;
+    (*form == FORM).then(|| rest.first_chunk().copied().map(shown)).flatten()
+}
+
+fn no_key(name: ExceptionName) -> AwsError {
+    AwsError::new(
+        name,
+        "The controller that handles this request (the leader, for a write) has no key for secrets: start all controllers with the same --secrets-key FILE.",
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used, reason = "tests")]
+
+    use drydock_state::row::Sealed;
+
+    use super::{Vault, key_of};
+
+    fn vault(text: &str) -> Vault {
+        let vault = Vault::default();
+        vault.keys.store(std::sync::Arc::new(Vault::parse(text).unwrap()));
+        vault.set_shared(Some(true));
+        vault
+    }
+
+    const ONE: &str = "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=";
+    const TWO: &str = "AQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQE=";
+
+    #[test]
+    fn what_is_sealed_is_opened_by_its_key_for_its_place_alone() {
+        let one = vault(ONE);
+        let sealed = one.seal("a", 7, b"s3cret").unwrap();
+        assert_eq!(sealed.value_len(), b"s3cret".len());
+        assert_eq!((key_of(&sealed), key_of(&Sealed::default())), (one.ids().pop(), None));
+        assert!(!sealed.as_bytes().windows(3).any(|part| part == b"s3c"));
+        assert_eq!(one.open("a", &sealed).unwrap(), b"s3cret");
+        // Another place, another key, another byte.
+        one.open("b", &sealed).unwrap_err();
+        vault(TWO).open("a", &sealed).unwrap_err();
+        let mut bytes = sealed.as_bytes().to_vec();
+        for at in 0..bytes.len() {
+            bytes[at] ^= 1;
+            one.open("a", &Sealed::new(bytes.clone())).unwrap_err();
+            bytes[at] ^= 1;
+        }
+        one.open("a", &Sealed::default()).unwrap_err();
+        // A new key comes first, and the old one still opens.
+        let both = vault(&format!("# new\n{TWO}\n\n{ONE}\n"));
+        assert_eq!(both.open("a", &sealed).unwrap(), b"s3cret");
+        assert!(one.open("a", &both.seal("a", 7, b"x").unwrap()).is_err());
+        assert_eq!(vault(&format!("{TWO}\n{ONE}\n{TWO}")).ids(), both.ids());
+        // The same value for the same place is the same bytes: a repeated request is told by that.
+        assert_eq!(one.seal("a", 7, b"s3cret").unwrap(), sealed);
+        assert_ne!(one.seal("b", 7, b"s3cret").unwrap(), sealed);
+    }
+
+    #[test]
+    fn nothing_is_sealed_that_others_may_not_be_able_to_open() {
+        let one = vault(ONE);
+        for shared in [Some(false), None] {
+            one.set_shared(shared);
+            one.seal("a", 7, b"s3cret").unwrap_err();
+        }
+    }
+
+    #[test]
+    fn files_without_a_key_are_refused() {
+        let second = format!("{ONE}\nAAAA\n");
+        for (text, part) in [("", "no key"), ("# x", "no key"), ("x", "line 1"), (second.as_str(), "line 2")] {
+            let why = Vault::parse(text).err().unwrap();
+            assert!(why.contains(part) && !why.contains("AAAA"), "{why}");
+        }
+        let none = Vault::default();
+        assert!(none.seal("a", 0, b"x").unwrap_err().message.contains("--secrets-key"));
+        assert!(none.open("a", &Sealed::default()).unwrap_err().message.contains("--secrets-key"));
+    }
+}

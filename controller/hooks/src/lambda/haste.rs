@@ -1,0 +1,69 @@
+//! Notices clients that use a function before AWS would have finished creating or updating it.
+//!
+//! Under the setting `like_aws`, the state says so. Otherwise a function is ready at once, and a client that waits correctly is as quick as
+//! one that doesn't. Only the read in between tells them apart, so each controller remembers its clients' changes until they are read.
+
+use std::collections::BTreeMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use drydock_kit::{AwsError, Query, Scope};
+use drydock_lambda::restrictions::TOO_EARLY;
+use drydock_lambda::transitions;
+use tokio::time::Instant;
+
+use crate::Host;
+
+#[derive(Debug, Clone, Copy)]
+struct Change {
+    at: Instant,
+    is_creation: bool,
+}
+
+/// The changes of the last moment that no client has read, by the function's ARN.
+#[derive(Debug, Default)]
+pub(super) struct UnreadChanges(Mutex<BTreeMap<String, Change>>);
+
+impl UnreadChanges {
+    fn recent(&self) -> MutexGuard<'_, BTreeMap<String, Change>> {
+        let mut changes = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        changes.retain(|_, change| {
+            change.at.elapsed() < Duration::from_millis(transitions::duration_ms(change.is_creation))
+        });
+        changes
+    }
+
+    /// Follows an operation that has succeeded.
+    pub(super) fn follow(&self, scope: &Scope, operation: &str, function: &str) {
+        let Some(arn) = transitions::function_arn(scope, function) else { return };
+        match operation {
+            "CreateFunction" | "UpdateFunctionCode" | "UpdateFunctionConfiguration" => {
+                self.recent().insert(arn, Change { at: Instant::now(), is_creation: operation == "CreateFunction" });
+            }
+            "GetFunction" | "GetFunctionConfiguration" | "DeleteFunction" => {
+                self.recent().remove(&arn);
+            }
+            _ => {}
+        }
+    }
+
+    /// Refuses or reports a write that comes too early.
+    pub(super) fn check(
+        &self,
+        host: &dyn Host,
+        scope: &Scope,
+        operation: &str,
+        function: &str,
+    ) -> Result<(), AwsError> {
+        let Some(arn) = transitions::function_arn(scope, function) else { return Ok(()) };
+        let version = host.view().now();
+        if version.state.settings().like_aws {
+            return transitions::check(&Query::at(&version.state, scope, host.clock().now_ms()), operation, &arn);
+        }
+        let change = self.recent().get(&arn).copied();
+        match change.and_then(|change| transitions::refusal(operation, &arn, change.is_creation)) {
+            Some(error) => host.tolerate(scope, &TOO_EARLY, &format!("lambda:{operation}"), &arn, error),
+            None => Ok(()),
+        }
+    }
+}

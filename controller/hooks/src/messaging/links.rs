@@ -1,0 +1,47 @@
+//! The SubscribeURL and UnsubscribeURL in SNS's messages. As on AWS they need no signature, because only the subscriber knows them.
+
+use axum::routing::MethodFilter;
+use drydock_kit::refused;
+use drydock_messaging::BY_LINK;
+use drydock_model::arn::{Scope, is_region_name};
+use drydock_requests::Request;
+use drydock_services::ALL;
+use drydock_state::command::SCHEMA_STRICTER;
+use http::Uri;
+use serde_json::json;
+
+use crate::host::caller::Caller;
+use crate::host::errors::{ApiError, UPGRADE_FIRST};
+use crate::{Host, Link, LinkResponse};
+
+pub(super) fn link() -> Link {
+    Link {
+        package: "sns",
+        method: MethodFilter::GET,
+        route: drydock_messaging::LINK_PATH.to_owned(),
+        body_bytes_max: 0,
+    }
+}
+
+pub(super) async fn follow(host: &dyn Host, uri: &Uri) -> Result<LinkResponse, ApiError> {
+    let parameters = form_urlencoded::parse(uri.query().unwrap_or_default().as_bytes());
+    let value =
+        |name: &str| parameters.into_owned().find(|(key, _)| key == name).map_or_else(String::new, |(_, value)| value);
+    let action = value("Action");
+    let (field, lookup) = match &*action {
+        // Earlier schemas have no links, and would treat the request like a signed request.
+        _ if host.schema() < SCHEMA_STRICTER => return Err(refused("UnknownOperationException", UPGRADE_FIRST).into()),
+        "ConfirmSubscription" => ("TopicArn", "GetTopicAttributes"),
+        "Unsubscribe" => ("SubscriptionArn", "GetSubscriptionAttributes"),
+        _ => return Err(refused("MissingAction", "The link has no valid Action.").into()),
+    };
+    let arn = value(field);
+    let region = arn.split(':').nth(3).filter(|region| is_region_name(region)).unwrap_or(&host.home().region);
+    let caller = Caller::root(Scope { region: region.to_owned(), account: host.home().account.clone() });
+    // A link with an unknown resource or token is refused before it enters the log.
+    host.call(&caller, "sns", lookup, json!({ field: arn })).await?;
+    let request = json!({ field: arn, "Token": value("Token"), BY_LINK: true });
+    host.dry_run(&Request::by_name(&ALL, "sns", &action, &request)?, &caller).await?;
+    let document = host.call(&caller, "sns", &action, request).await?;
+    Ok(LinkResponse::Operation { operation: action, fields: document })
+}

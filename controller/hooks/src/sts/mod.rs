@@ -1,0 +1,36 @@
+//! STS, which answers from the local replica, and so even while nobody leads.
+
+mod identity;
+mod tags;
+
+use drydock_requests::{Request, Response, sts};
+pub use identity::claimed_session;
+
+use crate::host::caller::Caller;
+use crate::host::errors::ApiError;
+use crate::{Hooks, Host};
+
+pub(super) struct Sts;
+
+#[tonic::async_trait]
+impl Hooks for Sts {
+    fn packages(&self) -> &'static [&'static str] {
+        &["sts"]
+    }
+
+    async fn serve_read(
+        &self,
+        host: &dyn Host,
+        request: &mut Request,
+        caller: &Caller,
+    ) -> Result<Option<Response>, ApiError> {
+        let Request::Sts(request) = request else { return Ok(None) };
+        let response = identity::read(&host.view().now().state, caller, request, host.clock().wall_ms())?;
+        if let sts::Request::AssumeRole(request) = &*request
+            && let Err(error) = tags::check(caller, request)
+        {
+            host.tolerate(&caller.scope, &drydock_iam::SESSION_TAGS, "sts:AssumeRole", request.role_arn(), error)?;
+        }
+        Ok(Some(Response::Sts(response)))
+    }
+}

@@ -1,0 +1,22 @@
+//! The engine and the logins that the user's `docker` command would use.
+
+use std::path::PathBuf;
+
+use bollard::Docker;
+
+use crate::runtime::docker::{connect, context};
+
+/// An engine, where one is reachable: the one that the `docker` command would use.
+pub async fn engine() -> Result<Docker, String> {
+    connect(None).await.map_err(|error| error.to_string())
+}
+
+/// Where `docker login` stores the logins of whoever started this program.
+pub fn logins() -> Option<PathBuf> {
+    Some(context::settings_folder()?.join("config.json"))
+}
+
+/// Whether the engine has the image.
+pub async fn is_there(docker: &Docker, image: &str) -> bool {
+    docker.inspect_image(image).await.is_ok()
+}
