@@ -2,15 +2,19 @@
 # shellcheck shell=bash disable=SC2154
 
 declare -A background=()
+# Each line has the numbers of passed and failed tests of one run.
+touch "$scratch/counts"
+# Each line names a test that was left out.
+touch "$scratch/unmet"
 mkfifo "$scratch/first-test"
 # Open at both ends, so that neither side blocks if the other side has ended.
 exec 9<>"$scratch/first-test"
 
 strictly() { (set -e && "$@"); }
 
-# step NAME COMMAND…: runs the command in a subshell, and records its elapsed time and processor time, even if it fails.
+# attempt NAME COMMAND…: runs the command in a subshell, and records its elapsed time and processor time, even if it fails.
 # The subshell holds the cache's lock, but programs don't inherit it: a process that a test leaves behind must not block later runs.
-step() {
+attempt() {
     local name=$1 status
     shift
     printf '\n=== %s (after %d s)\n' "$name" "$SECONDS"
@@ -22,7 +26,12 @@ step() {
     status=$?
     set -e
     [ $status = 0 ] || echo "$name" >>"$scratch/failed"
-    return $status
+}
+
+# The same, but a failure ends the run. Call neither in a condition, where the shell would ignore the errors inside the command.
+step() {
+    attempt "$@"
+    ! grep -qsxF "$1" "$scratch/failed"
 }
 
 # in_background NAME COMMAND…: starts the command with its output in a file.
@@ -50,10 +59,6 @@ record_tests() {
     # mawk otherwise waits for a full buffer, which can hide an hour's output after one long line.
     [[ $(realpath "$(command -v awk)") != *mawk ]] || options=(-W interactive)
     awk "${options[@]}" -v scratch="$scratch" '
-        BEGIN {
-            if ((getline <(scratch "/sum")) > 0) { passed = $1; failed = $3; skipped = $5 }
-            close(scratch "/sum")
-        }
         { print; fflush() }
         /^ +Running / {
             if (!programs++) { print "" >(scratch "/first-test"); close(scratch "/first-test") }
@@ -61,23 +66,26 @@ record_tests() {
             sub(/-[0-9a-f]+\)$/, "", program)
             sub(/.*\//, "", program)
         }
-        /skips what it can.t do here/ { print >>(scratch "/incomplete") }
         /^---- .* stdout ----$/ { in_failure = 1; lines_left = 25 }
         /^failures:$/ { in_failure = 0; lines_left = 0 }
         # The error that a test returns follows the logs of its processes, which must not crowd it out.
         in_failure && /^Error: |panicked at / { lines_left = 25 }
         lines_left && NF && $2 != "INFO" { lines_left--; print substr($0, 1, 400) >>(scratch "/failures") }
         /^test result: / {
-            passed += $4; failed += $6; skipped += $8
+            passed += $4; failed += $6
             printf "%6.0f s  %s\n", $NF, program >>(scratch "/programs")
         }
-        END { printf "%d passed, %d failed, %d skipped\n", passed, failed, skipped >(scratch "/sum") }'
+        END { print passed + 0, failed + 0 >>(scratch "/counts") }'
 }
 
 report() {
-    if [ -e "$scratch/incomplete" ]; then
-        printf '\nThese tests lack a program or an input here, and count as passed:\n'
-        cat "$scratch/incomplete"
+    if [ -s "$scratch/unmet" ]; then
+        printf '\nThese tests were skipped, because their needs are unmet:\n'
+        cat "$scratch/unmet"
+    fi
+    if [ -e "$scratch/costs" ]; then
+        printf '\nThe costliest tests, in processor and elapsed seconds. %s has all that nextest has run.\n' "$PWD/target/test-costs.txt"
+        sort -rn "$scratch/costs" | sed -n 1,8p
     fi
     if [ -e "$scratch/programs" ]; then
         printf '\nThe slowest test programs:\n'
@@ -88,19 +96,19 @@ report() {
         sed -n 1,150p "$scratch/failures"
     fi
     printf '\n%8s %10s  %s\n' elapsed processor step
-    awk -v elapsed="$SECONDS" -v budget="$budget_minutes" -v full="$full" '
+    awk -v elapsed="$SECONDS" -v budget="$budget_minutes" '
         function clock(seconds) { return sprintf("%d:%02d", seconds / 60, seconds % 60) }
         {
             name = $0
             sub(/^[^ ]+ [^ ]+ [^ ]+ /, "", name)
             printf "%8s %10s  %s\n", clock($1), clock($2 + $3), name
             total += $2 + $3
-            if (name == "tests") tests = ($2 + $3) / 60
+            if (name ~ /README.s tests/) tests = ($2 + $3) / 60
         }
         END {
             printf "%8s %10s  total\n", clock(elapsed), clock(total)
-            if (tests && full == "false") {
-                printf "\nThe tests took %.1f processor minutes of a budget of %d.\n", tests, budget
+            if (tests) {
+                printf "\nThe tests without needs took %.1f processor minutes of a budget of %d.\n", tests, budget
                 if (tests > budget) print "That is over budget: make tests cheaper, or mark the heaviest with #[ignore = \"full\"]."
             }
         }' "$scratch/steps"
@@ -127,7 +135,9 @@ finish() {
     else
         echo "FAILED: $(paste -sd , "$scratch/failed" 2>/dev/null || echo "the run was interrupted")"
     fi
-    cat "$scratch/sum" 2>/dev/null
+    awk -v unmet="$(wc -l <"$scratch/unmet")" '
+        { passed += $1; failed += $2 }
+        END { printf "%d passed, %d failed, %d skipped\n", passed, failed, unmet }' "$scratch/counts"
     rm -rf --one-file-system "$scratch"
     exit $status
 }

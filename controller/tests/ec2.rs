@@ -1,17 +1,15 @@
-//! EC2's and IAM's part of the AWS port, by AWS's own clients: the AWS CLI, boto3 and Terraform's data sources. Where one isn't
-//! installed that is said.
+//! EC2's and IAM's part of the AWS port, by AWS's own clients: the AWS CLI, boto3 and Terraform's data sources.
 #![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
-use crate::support::clients::{client, has, run, says, terraform};
-use crate::support::{Cluster, eventually};
 use drydock_proto::control::{Names, PutNamesRequest, Subnet};
 use serde_json::{Value, json};
 
+use crate::support::clients::{client, run, says, terraform};
+use crate::support::{Cluster, eventually};
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs aws"]
 async fn the_aws_cli_finds_the_network_and_is_refused_in_aws_s_words() {
-    if !has("aws", &["--version"]) {
-        return;
-    }
     let cluster = Cluster::start(1).await;
     let endpoint = format!("http://{}", cluster.members[0].aws);
     let aws = |arguments: &str| {
@@ -97,10 +95,8 @@ assert zones == ["us-east-1a", "us-east-1b", "us-east-1c", "us-east-1d", "us-eas
 "#;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs boto3"]
 async fn boto3_reads_page_by_page() {
-    if !has("python3", &["-c", "import boto3"]) {
-        return;
-    }
     let cluster = described().await;
     let mut command = client("python3", &format!("http://{}", cluster.members[0].aws), cluster.folder.path());
     command.args(["-c", PAGES]);
@@ -140,30 +136,30 @@ output "found" {
 "#;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs terraform"]
 async fn terraform_reads_its_data_sources() {
     let cluster = described().await;
-    if let Some(terraform) = terraform(&cluster, DATA) {
-        says(terraform(&["init", "-input=false", "-no-color"])).await;
-        says(terraform(&["apply", "-auto-approve", "-input=false", "-no-color"])).await;
-        let found: Value = serde_json::from_str(&says(terraform(&["output", "-json", "found"])).await).unwrap();
-        let expected = json!({
-            "range": "172.31.0.0/16", "subnets": 12, "first": "10.0.0.0/24", "group": "sg-",
-            "zones": ["us-east-1a", "us-east-1b", "us-east-1c", "us-east-1d", "us-east-1e", "us-east-1f"],
-        });
-        assert_eq!(found, expected);
-    }
+    let terraform = terraform(&cluster, DATA);
+    says(terraform(&["init", "-input=false", "-no-color"])).await;
+    says(terraform(&["apply", "-auto-approve", "-input=false", "-no-color"])).await;
+    let found: Value = serde_json::from_str(&says(terraform(&["output", "-json", "found"])).await).unwrap();
+    let expected = json!({
+        "range": "172.31.0.0/16", "subnets": 12, "first": "10.0.0.0/24", "group": "sg-",
+        "zones": ["us-east-1a", "us-east-1b", "us-east-1c", "us-east-1d", "us-east-1e", "us-east-1f"],
+    });
+    assert_eq!(found, expected);
     cluster.stop().await;
 }
 
 /// A second plan is empty, and nothing is left in the end but what was there before.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "full"]
+#[ignore = "full; needs terraform"]
 async fn terraform_s_network_stays_as_it_is_and_goes() {
     apply_plan_and_destroy(include_str!("network.tf")).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "full"]
+#[ignore = "full; needs terraform"]
 async fn terraform_plans_no_change_of_connections_and_zones() {
     apply_plan_and_destroy(include_str!("connections.tf")).await;
 }
@@ -174,13 +170,12 @@ async fn apply_plan_and_destroy(stack: &'static str) {
     let key = folder.path().join("secrets.key");
     drydock_controller::config::make_secrets_key(&key).unwrap();
     let cluster = Cluster::start_with(1, |config| config.secrets_key = Some(key.clone())).await;
-    if let Some(terraform) = terraform(&cluster, stack) {
-        says(terraform(&["init", "-input=false", "-no-color"])).await;
-        says(terraform(&["apply", "-auto-approve", "-input=false", "-no-color"])).await;
-        // Its exit code is 2 where anything would change.
-        says(terraform(&["plan", "-detailed-exitcode", "-input=false", "-no-color"])).await;
-        says(terraform(&["destroy", "-auto-approve", "-input=false", "-no-color"])).await;
-    }
+    let terraform = terraform(&cluster, stack);
+    says(terraform(&["init", "-input=false", "-no-color"])).await;
+    says(terraform(&["apply", "-auto-approve", "-input=false", "-no-color"])).await;
+    // Its exit code is 2 where anything would change.
+    says(terraform(&["plan", "-detailed-exitcode", "-input=false", "-no-color"])).await;
+    says(terraform(&["destroy", "-auto-approve", "-input=false", "-no-color"])).await;
     cluster.stop().await;
 }
 
@@ -225,16 +220,15 @@ resource "aws_iam_role_policy_attachment" "secrets" {
 "#;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "full"]
+#[ignore = "full; needs terraform"]
 async fn terraform_s_roles_stay_as_they_are_and_go() {
     let cluster = Cluster::start(1).await;
-    if let Some(terraform) = terraform(&cluster, ROLES) {
-        says(terraform(&["init", "-input=false", "-no-color"])).await;
-        says(terraform(&["apply", "-auto-approve", "-input=false", "-no-color"])).await;
-        // Its exit code is 2 where anything would change.
-        says(terraform(&["plan", "-detailed-exitcode", "-input=false", "-no-color"])).await;
-        says(terraform(&["destroy", "-auto-approve", "-input=false", "-no-color"])).await;
-    }
+    let terraform = terraform(&cluster, ROLES);
+    says(terraform(&["init", "-input=false", "-no-color"])).await;
+    says(terraform(&["apply", "-auto-approve", "-input=false", "-no-color"])).await;
+    // Its exit code is 2 where anything would change.
+    says(terraform(&["plan", "-detailed-exitcode", "-input=false", "-no-color"])).await;
+    says(terraform(&["destroy", "-auto-approve", "-input=false", "-no-color"])).await;
     cluster.stop().await;
 }
 
@@ -256,10 +250,8 @@ else:
 "#;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs boto3"]
 async fn boto3_finds_resources_by_their_tags() {
-    if !has("python3", &["-c", "import boto3"]) {
-        return;
-    }
     let cluster = Cluster::start(1).await;
     let mut command = client("python3", &format!("http://{}", cluster.members[0].aws), cluster.folder.path());
     command.args(["-c", TAGGED]);

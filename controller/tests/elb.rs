@@ -4,16 +4,14 @@
 use drydock_controller::config::make_secrets_key;
 
 use crate::support::Cluster;
-use crate::support::clients::{client, has, run, says, terraform};
+use crate::support::clients::{client, run, says, terraform};
 
 /// Calls every operation that boto3 has and Drydock, too, and holds what comes back against what was sent.
 const OPERATIONS: &str = include_str!("elb/operations.py");
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs boto3"]
 async fn boto3_reaches_every_operation() {
-    if !has("python3", &["-c", "import boto3"]) {
-        return;
-    }
     let folder = tempfile::tempdir().unwrap();
     let key = folder.path().join("key");
     make_secrets_key(&key).unwrap();
@@ -27,10 +25,8 @@ async fn boto3_reaches_every_operation() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs aws"]
 async fn refusals_have_aws_s_codes() {
-    if !has("aws", &["--version"]) {
-        return;
-    }
     let cluster = Cluster::start(1).await;
     let endpoint = format!("http://{}", cluster.members[0].aws);
     for (arguments, code, text) in [
@@ -170,15 +166,14 @@ resource "aws_lb_listener_rule" "gone" {
 
 /// The provider waits a minute after each load balancer, whatever it is answered.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "full"]
+#[ignore = "full; needs terraform"]
 async fn terraform_finds_nothing_to_change_and_leaves_nothing() {
     let cluster = Cluster::start(1).await;
-    if let Some(terraform) = terraform(&cluster, RESOURCES) {
-        says(terraform(&["init", "-input=false", "-no-color"])).await;
-        says(terraform(&["apply", "-auto-approve", "-input=false", "-no-color"])).await;
-        // Its exit code is 2 where anything would change.
-        says(terraform(&["plan", "-detailed-exitcode", "-input=false", "-no-color"])).await;
-        says(terraform(&["destroy", "-auto-approve", "-input=false", "-no-color"])).await;
-    }
+    let terraform = terraform(&cluster, RESOURCES);
+    says(terraform(&["init", "-input=false", "-no-color"])).await;
+    says(terraform(&["apply", "-auto-approve", "-input=false", "-no-color"])).await;
+    // Its exit code is 2 where anything would change.
+    says(terraform(&["plan", "-detailed-exitcode", "-input=false", "-no-color"])).await;
+    says(terraform(&["destroy", "-auto-approve", "-input=false", "-no-color"])).await;
     cluster.stop().await;
 }

@@ -24,7 +24,7 @@ use serde_json::{Value, json};
 use tokio::net::{TcpListener, TcpSocket};
 
 use crate::aws::{Answer, raw};
-use crate::support::clients::{client, has, says};
+use crate::support::clients::{client, says};
 use crate::support::{Cluster, Member};
 
 /// Bytes of a body that no client of Drydock's own services may send.
@@ -336,10 +336,8 @@ print(boto3.client('ecs').list_clusters()['clusterArns'])
 ";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs boto3, moto"]
 async fn moto_has_buckets_and_queues_and_drydock_the_parameters() {
-    if !has("python3", &["-c", "import boto3, moto.server"]) {
-        return;
-    }
     let mut command = Command::new("python3");
     let mut moto = Moto(
         command.args(["-c", MOTO]).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap(),

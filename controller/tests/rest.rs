@@ -3,7 +3,7 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
 use crate::support::Cluster;
-use crate::support::clients::{client, has, run, says, terraform};
+use crate::support::clients::{client, run, says, terraform};
 
 /// What somebody does with zones, file systems and schedules.
 const WORK: &str = r#"
@@ -102,10 +102,8 @@ print("all is well")
 "#;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs boto3"]
 async fn boto3_reads_back_what_it_made() {
-    if !has("python3", &["-c", "import boto3"]) {
-        return;
-    }
     let cluster = Cluster::start(1).await;
     let mut python = client("python3", &format!("http://{}", cluster.members[0].aws), cluster.folder.path());
     python.args(["-c", WORK]);
@@ -170,10 +168,10 @@ resource "aws_scheduler_schedule" "nightly" {
 "#;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "full"]
+#[ignore = "full; needs terraform"]
 async fn terraform_finds_nothing_to_change() {
     let cluster = Cluster::start(1).await;
-    let Some(terraform) = terraform(&cluster, STACK) else { return };
+    let terraform = terraform(&cluster, STACK);
     says(terraform(&["init", "-no-color"])).await;
     says(terraform(&["apply", "-auto-approve", "-no-color"])).await;
     let plan = run(terraform(&["plan", "-detailed-exitcode", "-no-color"])).await;

@@ -1,4 +1,4 @@
-//! The Docker runtime against a real engine. Skipped, and said so, where none is reachable. Each test has an instance
+//! The Docker runtime against a real engine. Each test has an instance
 //! identity of its own and removes all that carries it.
 #![allow(clippy::unwrap_used, clippy::expect_used, reason = "tests")]
 
@@ -29,7 +29,7 @@ use serde_json::{Value, json};
 const IMAGE: &str = "busybox";
 const WAIT: Duration = Duration::from_secs(20);
 
-async fn runtime(test: &str) -> Option<DockerRuntime> {
+async fn runtime(test: &str) -> DockerRuntime {
     crate::busybox::runtime(test, &format!("test-{}-{test}", std::process::id())).await
 }
 
@@ -123,8 +123,9 @@ async fn sweep_tasks(runtime: &DockerRuntime, tasks: &[&Arc<TaskSpec>]) {
 }
 
 #[tokio::test]
+#[ignore = "needs docker"]
 async fn a_container_lives_writes_and_ends() {
-    let Some(runtime) = runtime("life").await else { return };
+    let runtime = runtime("life").await;
     let mut container = shell("app", "echo out $GREETING; echo err >&2; exit 7");
     container.environment = vec![KeyValuePair { name: Some("GREETING".into()), value: Some("hello world".into()) }];
     let task = task("life", vec![container], |_| ());
@@ -153,8 +154,9 @@ async fn a_container_lives_writes_and_ends() {
 
 // rule: 2.1/state-stopping, 2.1/stop-timeout
 #[tokio::test]
+#[ignore = "needs docker"]
 async fn what_ignores_sigterm_is_killed_and_events_tell() {
-    let Some(runtime) = runtime("stop").await else { return };
+    let runtime = runtime("stop").await;
     let task = task("stop", vec![shell("app", "trap '' TERM; while true; do sleep 1; done")], |_| ());
     let mut events = runtime.events();
     let started = up(&runtime, &task.container(0)).await;
@@ -174,8 +176,9 @@ async fn what_ignores_sigterm_is_killed_and_events_tell() {
 
 // rule: 2.1/reason-out-of-memory
 #[tokio::test]
+#[ignore = "needs docker"]
 async fn too_much_memory_ends_it() {
-    let Some(runtime) = runtime("oom").await else { return };
+    let runtime = runtime("oom").await;
     let eats = "x=a; while true; do x=$x$x$x$x; done";
     // Docker misses a kill at the very start, and one that it hears of after the end. So children eat until it has told of one.
     let mut app = shell("app", &format!("trap 'exit 3' TERM; while true; do sh -c '{eats}'; sleep 1; done"));
@@ -194,8 +197,9 @@ async fn too_much_memory_ends_it() {
 }
 
 #[tokio::test]
+#[ignore = "needs docker"]
 async fn health_is_docker_s_own() {
-    let Some(runtime) = runtime("health").await else { return };
+    let runtime = runtime("health").await;
     let check = |test: &str| HealthCheck {
         command: vec!["CMD-SHELL".into(), test.into()],
         interval: Some(1),
@@ -219,8 +223,9 @@ async fn health_is_docker_s_own() {
 
 // rule: 2.5/bridge-bindings
 #[tokio::test]
+#[ignore = "needs docker"]
 async fn bridge_mode_publishes_ports() {
-    let Some(runtime) = runtime("bridge").await else { return };
+    let runtime = runtime("bridge").await;
     let mut web = shell("web", "while true; do echo pong | nc -l -p 8080; done");
     web.port_mappings = vec![PortMapping { container_port: Some(8_080), host_port: Some(0), ..Default::default() }];
     let mut client = shell("client", "nc web 8080");
@@ -241,8 +246,9 @@ async fn bridge_mode_publishes_ports() {
 
 // rule: 2.5/shared-namespace
 #[tokio::test]
+#[ignore = "needs docker"]
 async fn containers_of_an_awsvpc_task_meet_on_localhost() {
-    let Some(runtime) = runtime("awsvpc").await else { return };
+    let runtime = runtime("awsvpc").await;
     let server = shell("server", "while true; do echo hello | nc -l -p 9000; done");
     let client = shell("client", "until nc 127.0.0.1 9000; do sleep 0.1; done");
     let task = task("awsvpc", vec![server, client], |definition| {
@@ -268,8 +274,9 @@ async fn containers_of_an_awsvpc_task_meet_on_localhost() {
 
 // rule: 2.1/volume-host, 2.1/volume-docker
 #[tokio::test]
+#[ignore = "needs docker"]
 async fn volumes_are_shared_and_a_task_s_own_go_with_it() {
-    let Some(runtime) = runtime("volume").await else { return };
+    let runtime = runtime("volume").await;
     let docker = Docker::connect_with_defaults().unwrap();
     let folder = tempfile::tempdir().unwrap();
     // Docker makes it.
@@ -325,12 +332,9 @@ fn parent_cgroup(pid: i64, controller: &str) -> std::path::PathBuf {
 
 // rule: 2.1/docker-task-cpu
 #[tokio::test]
+#[ignore = "needs docker, root"]
 async fn a_task_s_containers_share_its_size() {
-    let Some(runtime) = runtime("size").await else { return };
-    if !rustix::process::geteuid().is_root() {
-        crate::busybox::skipped("only root makes cgroups");
-        return;
-    }
+    let runtime = runtime("size").await;
     // Each has room for itself, and not for the other.
     let fill = "busybox dd if=/dev/zero of=/dev/shm/file bs=1M count=40 2>/dev/null; echo $?; exec sleep 1000";
     let mut containers = vec![shell("one", fill), shell("two", fill)];
@@ -381,14 +385,6 @@ async fn a_task_s_containers_share_its_size() {
     assert!(!cpu.exists(), "a cgroup of nobody's is left");
 }
 
-/// What the engine's machine and this process must have for a row: with less it is skipped.
-fn may_be_privileged() -> bool {
-    let read = |path: &str| std::fs::read_to_string(path).unwrap();
-    let own = read("/proc/self/status").lines().find_map(|line| line.strip_prefix("CapBnd:").map(str::to_owned));
-    let all = (2_u64 << read("/proc/sys/kernel/cap_last_cap").trim().parse::<u32>().unwrap()) - 1;
-    u64::from_str_radix(own.unwrap().trim(), 16).unwrap() == all
-}
-
 /// Runs a container to its end; what it wrote to stdout, and its exit code.
 async fn seen(runtime: &DockerRuntime, task: &Arc<TaskSpec>, name: &str) -> (String, Option<i32>) {
     let index = task.containers.iter().position(|container| container.name() == name).unwrap();
@@ -424,8 +420,6 @@ fn rows() -> Vec<Row> {
             "(: >/dev/mine) && echo written; (: </dev/mine) || echo unread", "written unread"),
         ("capabilities", linux(json!({ "capabilities": { "add": ["SYS_PTRACE"], "drop": ["CHOWN"] } })),
             "all=0x$(busybox awk '/CapEff/ {print $2}' /proc/self/status); echo $(( all >> 19 & 1 )) $(( all & 1 ))", "1 0"),
-        ("privileged", json!({ "privileged": true }),
-            "all=0x$(busybox awk '/CapEff/ {print $2}' /proc/self/status); echo $(( all >> 21 & 1 ))", "1"),
         ("read-only", json!({ "readonlyRootFilesystem": true }), "(: >/file) || echo refused", "refused"),
         ("user", json!({ "user": "1:2" }), "busybox id -u; busybox id -g", "1 2"),
         ("init", linux(json!({ "initProcessEnabled": true })), "cat /proc/1/comm", "docker-init"),
@@ -462,14 +456,11 @@ async fn make_image_with_region(test: &str) {
 
 // rule: 2.1/docker-cpu-shares, 2.1/docker-task-cpu, 2.1/docker-memory
 #[tokio::test]
+#[ignore = "needs docker"]
 async fn containers_have_what_their_definitions_ask_for() {
-    let Some(runtime) = runtime("knobs").await else { return };
+    let runtime = runtime("knobs").await;
     make_image_with_region("knobs").await;
-    let mut rows = rows();
-    if !may_be_privileged() {
-        crate::busybox::skipped("this machine can't give all capabilities to a privileged container");
-        rows.retain(|(name, ..)| *name != "privileged");
-    }
+    let rows = rows();
     let container = |(name, fields, script, _): &Row| {
         let script = format!("exec 2>/dev/null; G=/sys/fs/cgroup; {script}");
         let mut all = json!({ "name": name, "image": IMAGE, "command": ["/bin/sh", "-c", script] });
@@ -501,8 +492,9 @@ async fn containers_have_what_their_definitions_ask_for() {
 const NAMESPACES: &str = "cd /proc/self/ns; echo $(for one in pid ipc net; do busybox readlink $one; done; busybox ls /sys/class/net); exec sleep 1000";
 
 #[tokio::test]
+#[ignore = "needs docker"]
 async fn namespaces_are_the_task_s_or_the_host_s() {
-    let Some(runtime) = runtime("spaces").await else { return };
+    let runtime = runtime("spaces").await;
     let host = ["pid", "ipc", "net"].map(|one| std::fs::read_link(format!("/proc/self/ns/{one}")).unwrap());
     let host = host.map(|one| one.to_str().unwrap().to_owned());
     // Whether two containers share them, and whether they are the host's.
@@ -549,8 +541,9 @@ async fn namespaces_are_the_task_s_or_the_host_s() {
 }
 
 #[tokio::test]
+#[ignore = "needs docker"]
 async fn what_cannot_be_done_fails_with_its_reason() {
-    let Some(runtime) = runtime("errors").await else { return };
+    let runtime = runtime("errors").await;
     let mut nowhere = shell("nowhere", "true");
     nowhere.command = vec!["/no/such/program".into()];
     let mut secret = shell("secret", "true");
@@ -573,5 +566,16 @@ async fn what_cannot_be_done_fails_with_its_reason() {
         let strict = DockerRuntime::connect(settings, "test-none").await.unwrap();
         assert!(strict.pull(&task.container(3)).await.is_err());
     }
+    sweep(&runtime, &[&task]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs docker, privileged"]
+async fn a_privileged_container_may_administer_the_system() {
+    let runtime = runtime("privileged").await;
+    let script = "all=0x$(busybox awk '/CapEff/ {print $2}' /proc/self/status); echo $(( all >> 21 & 1 ))";
+    let container = json!({ "name": "app", "image": IMAGE, "command": ["/bin/sh", "-c", script], "privileged": true });
+    let task = task("privileged", vec![serde_json::from_value(container).unwrap()], |_| {});
+    assert_eq!(seen(&runtime, &task, "app").await.0, "1");
     sweep(&runtime, &[&task]).await;
 }

@@ -1,11 +1,9 @@
-//! The whole agent with real containers, against a controller that the test plays. Skipped, and said so, without a
-//! Docker engine.
+//! The whole agent with real containers, against a controller that the test plays.
 #![allow(clippy::unwrap_used, clippy::expect_used, reason = "tests")]
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use crate::fake::{Fake, assigned, config, manifest, start};
 use bollard::Docker;
 use drydock_node_agent::Config;
 use drydock_node_agent::config::{DockerConfig, RuntimeChoice};
@@ -18,6 +16,8 @@ use drydock_proto::ecs::{
 };
 use tokio::net::{UnixListener, UnixStream};
 use tokio::task::JoinHandle;
+
+use crate::fake::{Fake, assigned, config, manifest, start};
 
 fn docker_config(data: &Path, fake: &Fake) -> Config {
     Config { runtime: RuntimeChoice::Docker, ..config(data, &[fake]) }
@@ -63,9 +63,10 @@ fn task_name(test: &str) -> String {
 }
 
 #[tokio::test]
+#[ignore = "needs docker"]
 async fn a_task_outlives_its_agent_and_ends_in_order() {
     let test = "outlives";
-    let Some(_) = crate::busybox::runtime(test, "none").await else { return };
+    let _ = crate::busybox::runtime(test, "none").await;
     let temp = tempfile::tempdir().unwrap();
     let mut fake = Fake::start().await;
     let task = task_name(test);
@@ -106,9 +107,10 @@ async fn a_task_outlives_its_agent_and_ends_in_order() {
 /// Two instances of one machine have each its own idea of which ports are free; Docker has the last word.
 // rule: 2.5/bridge-bindings, 2.1/reason-cannot-start
 #[tokio::test]
+#[ignore = "needs docker"]
 async fn two_instances_want_one_port_of_the_machine() {
     let test = "ports";
-    let Some(_) = crate::busybox::runtime(test, "none").await else { return };
+    let _ = crate::busybox::runtime(test, "none").await;
     let (temp, temp_two) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let (mut fake, mut fake_two) = (Fake::start().await, Fake::start().await);
     let port = std::net::TcpListener::bind("0.0.0.0:0").unwrap().local_addr().unwrap().port();
@@ -176,13 +178,10 @@ impl Between {
 }
 
 #[tokio::test]
+#[ignore = "needs docker"]
 async fn docker_may_go_and_come_back() {
     let test = "away";
-    if !Path::new("/var/run/docker.sock").exists() {
-        crate::busybox::skipped("no Docker socket to stand before");
-        return;
-    }
-    let Some(_) = crate::busybox::runtime(test, "none").await else { return };
+    let _ = crate::busybox::runtime(test, "none").await;
     let temp = tempfile::tempdir().unwrap();
     let mut fake = Fake::start().await;
     let (task, other) = (task_name(test), task_name("other"));

@@ -1,11 +1,9 @@
-//! What containers read at 169.254.170.2, asked by real containers of a real agent. Skipped, and said so, without a Docker
-//! engine, or without the rights to enter a container's network.
+//! What containers read at 169.254.170.2, asked by real containers of a real agent.
 #![allow(clippy::unwrap_used, clippy::expect_used, reason = "tests")]
 
 use std::path::Path;
 use std::time::Duration;
 
-use crate::fake::{Fake, WAIT, assigned, config, manifest, start};
 use bollard::Docker;
 use bollard::container::LogOutput;
 use bollard::exec::StartExecResults;
@@ -26,20 +24,7 @@ use tokio::net::{TcpListener, UnixListener, UnixStream};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
-/// An image of the test's own, or `None` where these tests can't be: no engine, or no root.
-async fn ready(test: &str) -> Option<DockerRuntime> {
-    let runtime = crate::busybox::runtime(test, "none").await?;
-    let status = std::fs::read_to_string("/proc/self/status").unwrap();
-    let capabilities = status.lines().find_map(|line| line.strip_prefix("CapEff:")).unwrap_or_default();
-    let capabilities = u64::from_str_radix(capabilities.trim(), 16).unwrap();
-    // CAP_NET_ADMIN and CAP_SYS_ADMIN.
-    if [12, 21].iter().any(|bit| capabilities & (1 << bit) == 0) {
-        crate::busybox::skipped("it enters containers' networks, which needs root");
-        crate::busybox::remove_image(test).await;
-        return None;
-    }
-    Some(runtime)
-}
+use crate::fake::{Fake, WAIT, assigned, config, manifest, start};
 
 fn container(test: &str, name: &str, script: &str) -> ContainerDefinition {
     ContainerDefinition {
@@ -182,9 +167,10 @@ fn keys(value: &Value) -> Vec<&str> {
 
 // rule: 2.5/metadata, 2.5/credentials
 #[tokio::test]
+#[ignore = "needs docker, root"]
 async fn each_task_reads_its_own() {
     let test = "own";
-    let Some(_) = ready(test).await else { return };
+    let _ = crate::busybox::runtime(test, "none").await;
     let temp = tempfile::tempdir().unwrap();
     let mut fake = Fake::start().await;
     let mut app = container(test, "app", WEB);
@@ -290,9 +276,10 @@ async fn each_task_reads_its_own() {
 
 // rule: 2.5/metadata
 #[tokio::test]
+#[ignore = "needs docker, root"]
 async fn bridge_and_host_tasks_of_two_agents_read_their_own() {
     let test = "modes";
-    let Some(_) = ready(test).await else { return };
+    let _ = crate::busybox::runtime(test, "none").await;
     let (temp, temp_two) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let (mut fake, mut fake_two) = (Fake::start().await, Fake::start().await);
     let definition = |mode| definition(mode, Some("role"), vec![container(test, "app", SLEEP)]);
@@ -387,9 +374,10 @@ async fn log_service() -> (u16, mpsc::UnboundedReceiver<String>) {
 
 // rule: 2.5/credentials, 2.5/execution-credentials
 #[tokio::test]
+#[ignore = "needs docker, root"]
 async fn credentials_outlast_docker_and_its_log_driver_writes_as_the_execution_role() {
     let test = "roles";
-    let Some(_) = ready(test).await else { return };
+    let _ = crate::busybox::runtime(test, "none").await;
     let temp = tempfile::tempdir().unwrap();
     let (socket, file) = (temp.path().join("docker.sock"), temp.path().join("credentials"));
     let profile = |name: &str| format!("[{name}]\naws_access_key_id = AKIA{name}\naws_secret_access_key = s\n");

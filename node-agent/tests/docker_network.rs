@@ -1,5 +1,5 @@
 //! Tasks' networks against a real engine: addresses as they were given, in one network for all agents and subnets; security
-//! groups between tasks and from the host; ports of the host. Skipped, and said so, where no engine is reachable.
+//! groups between tasks and from the host; ports of the host.
 #![allow(clippy::unwrap_used, clippy::expect_used, reason = "tests")]
 
 use std::net::{SocketAddr, TcpListener, TcpStream};
@@ -33,7 +33,7 @@ impl Stage {
         Self { test, vpc: format!("10.{}", 100 + (std::process::id() * 6 + number) % 150) }
     }
 
-    async fn agent(&self, name: &str) -> Option<DockerRuntime> {
+    async fn agent(&self, name: &str) -> DockerRuntime {
         crate::busybox::runtime(self.test, &format!("test-{}-{}-{name}", std::process::id(), self.test)).await
     }
 
@@ -170,9 +170,11 @@ fn client(server: &str, port: u16) -> String {
 
 // rule: 2.5/eni-a-task
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs docker"]
 async fn tasks_of_all_agents_and_subnets_have_the_addresses_that_they_were_given_and_meet() {
     let stage = Stage::new("address", 0);
-    let (Some(one), Some(two)) = (stage.agent("one").await, stage.agent("two").await) else { return };
+    let one = stage.agent("one").await;
+    let two = stage.agent("two").await;
     let server = Arc::new(stage.task("1.4", &[], SERVER));
     let address = format!("{}.1.4", stage.vpc);
     let asks = Arc::new(stage.task("2.4", &[], &client(&address, 80)));
@@ -206,18 +208,15 @@ async fn tasks_of_all_agents_and_subnets_have_the_addresses_that_they_were_given
 
 // rule: 2.5/security-groups
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs docker, root"]
 async fn security_groups_let_in_what_their_rules_say_while_the_task_runs_too() {
     let stage = Stage::new("groups", 1);
-    let (Some(one), Some(two)) = (stage.agent("one").await, stage.agent("two").await) else { return };
+    let one = stage.agent("one").await;
+    let two = stage.agent("two").await;
     let address = format!("{}.1.4", stage.vpc);
     let server = stage.task("1.4", &["sg-db"], SERVER);
     let app_alone = letting_in(&server, &[rule("tcp", 80, "sg-app")]);
-    if let Err(error) = provide(&one, &app_alone).await {
-        assert!(error.message.contains("can't be enforced"), "{error}");
-        crate::busybox::skipped(&format!("{error}"));
-        stage.sweep(&[&one], &[&app_alone]).await;
-        return;
-    }
+    provide(&one, &app_alone).await.unwrap();
     start(&one, &app_alone).await;
     let ask = async |ends: &str, group: &str, port: u16| {
         let task = Arc::new(stage.task(ends, &[group], &client(&address, port)));
@@ -232,7 +231,7 @@ async fn security_groups_let_in_what_their_rules_say_while_the_task_runs_too() {
     // The agent ends, another takes its place, and a rule changes.
     drop(one);
     assert!(!answers(&address, 80), "rules hold without the agent");
-    let one = stage.agent("one").await.unwrap();
+    let one = stage.agent("one").await;
     let from_host = letting_in(&server, &[rule("tcp", 81, "0.0.0.0/0"), rule("-1", 0, "sg-web")]);
     one.provide_network(&app_alone).await.unwrap();
     one.admit(&from_host).await.unwrap();
@@ -289,11 +288,11 @@ fn asking(stage: &Stage, address: &str, port: u16, asks: AssignPublicIp) -> Arc<
 
 // rule: 2.5/assign-public-ip
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs docker"]
 async fn a_task_that_asks_for_a_public_address_answers_there() {
     let stage = Stage::new("public", 4);
-    if stage.agent("none").await.is_none() {
-        return;
-    }
+    // This makes the image.
+    stage.agent("none").await;
     let range = format!("127.{}.0.0/16", stage.vpc.trim_start_matches("10."));
     let settings = || DockerConfig { public_addresses: range.parse().ok(), ..Default::default() };
     let instance = format!("test-{}-public", std::process::id());
@@ -339,9 +338,10 @@ async fn a_task_that_asks_for_a_public_address_answers_there() {
 
 /// A network of another name stands for a network that Docker no longer shows because another agent is removing it.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs docker"]
 async fn a_task_waits_for_a_range_that_docker_is_releasing() {
     let stage = Stage::new("releasing", 5);
-    let Some(agent) = stage.agent("one").await else { return };
+    let agent = stage.agent("one").await;
     let (docker, name) = (Docker::connect_with_defaults().unwrap(), format!("drydock-test-{}", stage.vpc));
     let request =
         serde_json::json!({ "Name": name, "IPAM": { "Config": [{ "Subnet": format!("{}.0.0/16", stage.vpc) }] } });
@@ -379,9 +379,11 @@ async fn remove_all(agents: &[&DockerRuntime]) {
 
 // rule: 2.5/bridge-port-ranges
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs docker"]
 async fn a_range_of_ports_leads_to_a_container_and_a_taken_port_is_told() {
     let stage = Stage::new("ports", 2);
-    let (Some(one), Some(two)) = (stage.agent("one").await, stage.agent("two").await) else { return };
+    let one = stage.agent("one").await;
+    let two = stage.agent("two").await;
     let up = async |agent: &DockerRuntime, task: &Arc<TaskSpec>| {
         let created = create(agent, task).await;
         agent.start(&task.container(0), &created).await
@@ -414,9 +416,11 @@ async fn a_range_of_ports_leads_to_a_container_and_a_taken_port_is_told() {
 
 // rule: 2.5/host-mode
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs docker"]
 async fn a_port_of_the_host_is_one_container_s_on_a_machine() {
     let stage = Stage::new("host", 3);
-    let (Some(one), Some(two)) = (stage.agent("one").await, stage.agent("two").await) else { return };
+    let one = stage.agent("one").await;
+    let two = stage.agent("two").await;
     let holder = TcpListener::bind(("0.0.0.0", 0)).unwrap();
     let port = holder.local_addr().unwrap().port();
     let own = PortMapping { container_port: Some(port.into()), ..Default::default() };

@@ -59,7 +59,7 @@ async fn by_docker(image: &str) -> Result<Duration> {
 
 #[tokio::main]
 async fn main() -> Result<()> {
-    let Some(image) = engines::image() else { return Ok(()) };
+    let image = engines::image()?;
     let cluster = engines::cluster(&image, Options { alone: true, ..Options::default() }).await?;
     let mut times = [Vec::new(), Vec::new()];
     for round in 0..ROUNDS {

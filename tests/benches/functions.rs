@@ -146,7 +146,7 @@ async fn serve(cluster: &Cluster, image: &str, network: &Value) -> Result<String
 
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result<()> {
-    let Some(image) = engines::image() else { return Ok(()) };
+    let image = engines::image()?;
     let mut cluster = engines::cluster(&image, Options { alone: true, ..Options::default() }).await?;
     let leader = cluster.leader().await?;
     let [leader, follower] = [leader, (leader + 1) % 3].map(|at| &cluster.controllers[at].aws_address);

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use anyhow::{Context as _, Result, ensure};
+use anyhow::{Result, ensure};
 
 use crate::process::Run;
 
@@ -25,11 +25,12 @@ pub fn client(program: &str, home: &Path) -> Command {
     command
 }
 
-/// Where people keep a mirror of Terraform's providers, by the name of its folder.
-#[must_use]
-pub fn provider_mirror() -> Option<PathBuf> {
-    let above = ["/opt", "/usr/local/share", "/usr/share", "/var/lib"];
-    above.into_iter().map(|above| Path::new(above).join("tf-plugins")).find(|folder| folder.is_dir())
+/// The folder with the providers for Terraform.
+///
+/// # Errors
+/// No folder is named.
+pub fn provider_mirror() -> Result<PathBuf> {
+    crate::provided("DRYDOCK_TEST_PROVIDERS").map(PathBuf::from)
 }
 
 /// A program that applies stacks, with its mirror of providers.
@@ -47,18 +48,16 @@ impl Tool {
     /// # Errors
     /// There is no mirror.
     pub fn terraform() -> Result<Self> {
-        Ok(Self { program: "terraform".to_owned(), mirror: provider_mirror().context("no mirror")?, provider: 5 })
+        Ok(Self { program: "terraform".to_owned(), mirror: provider_mirror()?, provider: 5 })
     }
 
-    /// OpenTofu with version 6 of the AWS provider, if `DRYDOCK_TEST_OPENTOFU` names their conda environment.
-    #[must_use]
-    pub fn opentofu() -> Option<Self> {
-        let folder = PathBuf::from(std::env::var_os("DRYDOCK_TEST_OPENTOFU")?);
-        Some(Self {
-            program: folder.join("bin/tofu").to_str()?.to_owned(),
-            mirror: folder.join("plugins"),
-            provider: 6,
-        })
+    /// OpenTofu with version 6 of the AWS provider.
+    ///
+    /// # Errors
+    /// `DRYDOCK_TEST_OPENTOFU` doesn't name their conda environment.
+    pub fn opentofu() -> Result<Self> {
+        let folder = crate::provided("DRYDOCK_TEST_OPENTOFU")?;
+        Ok(Self { program: format!("{folder}/bin/tofu"), mirror: Path::new(&folder).join("plugins"), provider: 6 })
     }
 }
 

@@ -298,18 +298,15 @@ pub struct Own {
 }
 
 impl Own {
-    /// Lays its folder; starts nothing. `None` where there is no `dockerd`, or this isn't root. With `live_restore` containers run
+    /// Lays its folder; starts nothing. It needs root. With `live_restore` containers run
     /// on while it is away.
     ///
     /// # Errors
     /// The folder can't be made.
-    pub fn lay(live_restore: bool) -> Result<Option<Self>> {
-        let asked = Command::new("dockerd").arg("--version").output();
-        if !may_enter_networks()? || !asked.is_ok_and(|output| output.status.success()) {
-            return Ok(None);
-        }
+    pub fn lay(live_restore: bool) -> Result<Self> {
+        ensure!(may_enter_networks()?, "an engine of the test's own needs root");
         // Of sockets' paths only 108 bytes count.
-        Ok(Some(Self { folder: TempDir::with_prefix("dd-")?, live_restore, process: None }))
+        Ok(Self { folder: TempDir::with_prefix("dd-")?, live_restore, process: None })
     }
 
     /// Starts it and waits until it answers.

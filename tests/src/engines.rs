@@ -8,14 +8,12 @@ use crate::cluster::{Cluster, Options};
 /// The engines that the image has.
 pub const ENGINES: [&str; 5] = ["postgres", "mariadb", "redis", "valkey", "memcached"];
 
-/// The image's tag. Without the image, the caller is reported as skipped.
-#[must_use]
-pub fn image() -> Option<String> {
-    let image = std::env::var("DRYDOCK_TEST_ENGINES").ok();
-    if image.is_none() {
-        crate::skipped("DRYDOCK_TEST_ENGINES names no image with the engines");
-    }
-    image
+/// The image's tag.
+///
+/// # Errors
+/// No image is named.
+pub fn image() -> Result<String> {
+    crate::provided("DRYDOCK_TEST_ENGINES")
 }
 
 /// Starts a cluster with one agent on Docker, whose databases, caches and functions use this image or its variants.

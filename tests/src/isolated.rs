@@ -3,7 +3,7 @@
 use std::ffi::OsStr;
 use std::process::Command;
 
-use anyhow::Result;
+use anyhow::{Context as _, Result};
 use tempfile::TempDir;
 
 use crate::process::Run;
@@ -17,18 +17,17 @@ pub struct Isolated {
 }
 
 impl Isolated {
-    /// `aws_url` is the AWS port on loopback, with or without `http://`. Without namespaces, the caller is reported as skipped.
+    /// `aws_url` is the AWS port on loopback, with or without `http://`.
     ///
     /// # Errors
-    /// The home folder can't be created.
-    pub fn new(aws_url: &str) -> Result<Option<Self>> {
+    /// The home folder or a namespace can't be created.
+    pub fn new(aws_url: &str) -> Result<Self> {
         let address = aws_url.trim_start_matches("http://").trim_end_matches('/').to_owned();
         let isolated = Self { address, home: TempDir::with_prefix_in("isolated-", stage::scratch())? };
-        if let Err(error) = Run::of(&mut isolated.command("true")).and_then(Run::ok) {
-            crate::skipped(&format!("a tool can't get a network namespace of its own: {error}"));
-            return Ok(None);
-        }
-        Ok(Some(isolated))
+        Run::of(&mut isolated.command("true"))
+            .and_then(Run::ok)
+            .context("a tool can't get a network namespace of its own")?;
+        Ok(isolated)
     }
 
     /// A command that runs in the home folder, with made-up keys and without Docker. It inherits only `PATH`.

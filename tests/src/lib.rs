@@ -36,8 +36,9 @@ pub mod workspace;
 pub mod writers;
 pub mod writes;
 
-use std::io::Write as _;
 use std::path::{Path, PathBuf};
+
+use anyhow::{Context as _, Result};
 
 /// The `drydock` program that the harness starts. It lies beside the test that runs, built by the same cargo run and in
 /// the same profile; `DRYDOCK_BIN` names another.
@@ -52,11 +53,10 @@ pub fn binary() -> PathBuf {
     profile.join("drydock-under-test")
 }
 
-/// Says that the calling test, or a part of it, is skipped, and why. Past the test runner, which shows nothing of what a test
-/// prints that passes.
-pub fn skipped(why: &str) {
-    let thread = std::thread::current();
-    // At once: others write there, too.
-    let line = format!("{} skips what it can't do here: {why}\n", thread.name().unwrap_or("a test"));
-    let _ = std::io::stderr().write_all(line.as_bytes());
+/// The value of a variable that names a tool or an input of the calling test.
+///
+/// # Errors
+/// The variable isn't set.
+pub fn provided(variable: &str) -> Result<String> {
+    std::env::var(variable).with_context(|| format!("the test needs {variable}; `.ci/run --test NAME` provides it"))
 }

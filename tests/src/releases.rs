@@ -47,15 +47,12 @@ impl Release {
     }
 }
 
-/// All releases, sorted by name. If the variable isn't set, there are none, and the calling test is reported as skipped.
+/// All releases, sorted by name.
 ///
 /// # Errors
 /// The folder can't be read, or holds no release.
 pub fn all() -> Result<Vec<Release>> {
-    let Some(parent) = std::env::var_os("DRYDOCK_TEST_RELEASED").map(PathBuf::from) else {
-        crate::skipped("DRYDOCK_TEST_RELEASED names no folder of releases");
-        return Ok(Vec::new());
-    };
+    let parent = PathBuf::from(crate::provided("DRYDOCK_TEST_RELEASED")?);
     let mut found = Vec::new();
     for entry in std::fs::read_dir(&parent).with_context(|| parent.display().to_string())? {
         let entry = entry?;
@@ -68,4 +65,15 @@ pub fn all() -> Result<Vec<Release>> {
     ensure!(!found.is_empty(), "{} has no subfolder with a release", parent.display());
     found.sort_by(|a, b| a.name.cmp(&b.name));
     Ok(found)
+}
+
+/// The release of a commit.
+///
+/// # Errors
+/// The folder of releases lacks it.
+pub fn named(commit: &str) -> Result<Release> {
+    all()?
+        .into_iter()
+        .find(|release| release.name == commit)
+        .with_context(|| format!("the release {commit} is missing"))
 }

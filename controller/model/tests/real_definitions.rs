@@ -144,8 +144,9 @@ fn what_ecs_fills_in() {
 /// each is printed (`-- --nocapture`), or must be what `DRYDOCK_TEST_OUTCOMES` says, a file (`UPDATE_EXPECT=1` writes it).
 #[test]
 #[allow(clippy::print_stdout, clippy::disallowed_methods, reason = "a test, for whoever named the folder")]
+#[ignore = "needs definitions"]
 fn those_of_a_folder() {
-    let Some(folder) = std::env::var_os("DRYDOCK_TEST_DEFINITIONS") else { return };
+    let folder = std::env::var_os("DRYDOCK_TEST_DEFINITIONS").expect("DRYDOCK_TEST_DEFINITIONS");
     let mut paths: Vec<_> = std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()).collect();
     paths.sort();
     let mut outcomes = String::new();

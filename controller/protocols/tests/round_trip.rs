@@ -1,9 +1,7 @@
 //! The protocols against botocore's own: every operation of services that don't speak JSON alone, with values made from a seed.
-//! Where there is no Python with botocore the test says that it is skipped.
 #![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
 use std::collections::BTreeMap;
-use std::io::Write as _;
 use std::path::Path;
 use std::process::{Command, Output};
 
@@ -37,13 +35,8 @@ fn protocol(name: &str) -> Protocol {
 }
 
 #[test]
+#[ignore = "needs boto3"]
 fn botocore_is_understood_and_understands() {
-    if !Command::new("python3").args(["-c", "import botocore"]).output().is_ok_and(|ran| ran.status.success()) {
-        // Past the test runner, which shows nothing of a test that passes.
-        let _ =
-            writeln!(std::io::stderr(), "botocore_is_understood_and_understands is skipped: botocore isn't installed");
-        return;
-    }
     let seed = std::env::var("DRYDOCK_TEST_ROUND_TRIP_SEED").unwrap_or_else(|_| SEED.to_owned());
     let folder = tempfile::tempdir().unwrap();
     let (cases, answers) = (folder.path().join("cases"), folder.path().join("answers"));

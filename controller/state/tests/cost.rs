@@ -84,7 +84,7 @@ fn measure(name: &str, world: &mut World, commands: Vec<Command>) {
 }
 
 #[test]
-#[ignore = "a measurement"]
+#[ignore = "report: a measurement"]
 fn cost_of_apply() {
     for tasks in [10_000, 200_000] {
         let before = resident_kib();

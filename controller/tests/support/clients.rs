@@ -1,7 +1,6 @@
-//! AWS's own clients as programs: the AWS CLI, Python with boto3, Terraform. Where one isn't installed that is said.
-#![allow(clippy::unwrap_used, unreachable_pub, missing_docs)]
+//! AWS's own clients as programs: the AWS CLI, Python with boto3, Terraform.
+#![allow(clippy::unwrap_used, clippy::expect_used, unreachable_pub, missing_docs)]
 
-use std::io::Write as _;
 use std::path::Path;
 use std::process::{Command, Output};
 
@@ -38,39 +37,18 @@ pub async fn says(command: Command) -> String {
     text(&ran.stdout)
 }
 
-/// Whether a program is here; that it isn't is said.
-pub fn has(program: &str, arguments: &[&str]) -> bool {
-    let is_there = Command::new(program).args(arguments).output().is_ok_and(|ran| ran.status.success());
-    if !is_there {
-        // Past the test runner, which shows nothing of a test that passes.
-        let _ =
-            writeln!(std::io::stderr(), "a test of the AWS port is skipped: {program} {} fails", arguments.join(" "));
-    }
-    is_there
-}
-
-/// Terraform in a folder of its own with this configuration; `None`, said, where it or its provider isn't here.
-pub fn terraform(cluster: &Cluster, configuration: &str) -> Option<impl Fn(&[&str]) -> Command> {
-    // Where people keep a mirror of Terraform's providers, by the name of its folder.
-    let above = ["/opt", "/usr/local/share", "/usr/share", "/var/lib"];
-    let Some(mirror) = above.map(|above| Path::new(above).join("tf-plugins")).into_iter().find(|path| path.is_dir())
-    else {
-        let text = "a test of the AWS port is skipped: there is no folder tf-plugins with the AWS provider";
-        let _ = writeln!(std::io::stderr(), "{text}");
-        return None;
-    };
-    if !has("terraform", &["--version"]) {
-        return None;
-    }
+/// Terraform in a folder of its own with this configuration.
+pub fn terraform(cluster: &Cluster, configuration: &str) -> impl Fn(&[&str]) -> Command + use<> {
+    let mirror = std::env::var("DRYDOCK_TEST_PROVIDERS").expect("DRYDOCK_TEST_PROVIDERS");
     let home = cluster.folder.path().join("terraform");
     std::fs::create_dir(&home).unwrap();
     let settings = format!("provider_installation {{\n  filesystem_mirror {{\n    path = {mirror:?}\n  }}\n}}\n");
     std::fs::write(home.join("settings"), settings).unwrap();
     std::fs::write(home.join("main.tf"), configuration).unwrap();
     let endpoint = format!("http://{}", cluster.members[0].aws);
-    Some(move |arguments: &[&str]| {
+    move |arguments: &[&str]| {
         let mut command = client("terraform", &endpoint, &home);
         command.env("TF_CLI_CONFIG_FILE", home.join("settings")).args(arguments);
         command
-    })
+    }
 }

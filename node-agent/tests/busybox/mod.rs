@@ -1,8 +1,6 @@
 //! An image with a static busybox, made through Docker's API: no registry is needed.
 #![allow(dead_code, unreachable_pub, clippy::unwrap_used, reason = "shared by test files")]
 
-use std::io::Write as _;
-
 use bollard::Docker;
 use bollard::query_parameters::RemoveImageOptions;
 use drydock_node_agent::config::DockerConfig;
@@ -57,34 +55,16 @@ fn entry(out: &mut Vec<u8>, path: &str, kind: &[u8], link: &str, content: &[u8])
     out.resize(out.len().next_multiple_of(512), 0);
 }
 
-/// Says that the calling test, or a part of it, is skipped, and why. Past the test runner, which shows nothing of what a test
-/// prints that passes.
-pub fn skipped(why: &str) {
-    let thread = std::thread::current();
-    // At once: others write there, too.
-    let line = format!("{} skips what it can't do here: {why}\n", thread.name().unwrap_or("a test"));
-    let _ = std::io::stderr().write_all(line.as_bytes());
-}
-
-/// A runtime with an identity of the test's own and its image, or `None` and a line that says why.
-pub async fn runtime(test: &str, instance: &str) -> Option<DockerRuntime> {
-    let runtime = match DockerRuntime::connect(DockerConfig::default(), instance).await {
-        Ok(runtime) => runtime,
-        Err(error) => {
-            skipped(&format!("no Docker engine reachable ({error})"));
-            return None;
-        }
-    };
-    let Ok(busybox) = std::fs::read("/bin/busybox") else {
-        skipped("it needs a static /bin/busybox to make an image of");
-        return None;
-    };
+/// A runtime with an identity of the test's own and its image.
+pub async fn runtime(test: &str, instance: &str) -> DockerRuntime {
+    let runtime = DockerRuntime::connect(DockerConfig::default(), instance).await.unwrap();
+    let busybox = std::fs::read("/bin/busybox").unwrap();
     let docker = Docker::connect_with_defaults().unwrap();
     // Made again it would leave the first one behind, without a name.
     if docker.inspect_image(&image(test)).await.is_err() {
         import(&docker, REPOSITORY, &tag(test), tar(&busybox)).await.unwrap();
     }
-    Some(runtime)
+    runtime
 }
 
 /// Removes the test's image.

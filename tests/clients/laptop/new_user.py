@@ -27,13 +27,16 @@ def make_home(mirror):
     untracked = shutil.ignore_patterns("drydock.yaml", ".terraform*", "terraform.tfstate*")
     shutil.copytree(pathlib.Path(__file__).parents[3] / "examples/shop", SHOP, ignore=untracked)
     shutil.copy(PROGRAM, HOME / "drydock")
+    # The user may not read the folder in which the tests' tools are installed.
+    shutil.copy(shutil.which("terraform"), HOME / "terraform")
+    mirror = shutil.copytree(mirror, HOME / "providers")
     (HOME / ".terraformrc").write_text(f'provider_installation {{\n  filesystem_mirror {{ path = "{mirror}" }}\n}}\n')
     run("chown", "-R", "1000:1000", HOME)
     os.chown("/run/docker.sock", 0, DOCKER_GROUP)
 
 
 def as_user(*command, folder):
-    variables = {"HOME": str(HOME), "PATH": "/usr/local/bin:/usr/bin", "AWS_EC2_METADATA_DISABLED": "true"}
+    variables = {"HOME": str(HOME), "PATH": f"{HOME}:/usr/local/bin:/usr/bin", "AWS_EC2_METADATA_DISABLED": "true"}
     user = {"user": 1000, "group": 1000, "extra_groups": [DOCKER_GROUP]}
     return run(*command, cwd=folder, env=variables, **user)
 

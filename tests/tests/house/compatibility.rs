@@ -276,7 +276,7 @@ fn places((messages, requests): &Protos, operations: &str, field: &str) -> Vec<V
 
 /// Prints what is told nowhere as lines for `tests/obeyed`, where it is asked to: `cargo test … -- --ignored --nocapture`.
 #[test]
-#[ignore = "a helper for whoever adds an operation: prints what is told nowhere"]
+#[ignore = "report: a helper for whoever adds an operation: prints what is told nowhere"]
 #[allow(clippy::print_stdout, reason = "its purpose")]
 fn print_missing_members() {
     for book in BOOKS {

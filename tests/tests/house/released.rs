@@ -12,6 +12,7 @@ use drydock_tests::{releases, workspace};
 use crate::labels;
 
 #[test]
+#[ignore = "needs releases"]
 fn every_label_of_each_release_is_obeyed() -> Result<()> {
     let now = labels::obeyed();
     let is_obeyed = |label: &str| label.strip_prefix(LABEL_PREFIX).is_some_and(|name| now.contains_key(name));
@@ -24,6 +25,7 @@ fn every_label_of_each_release_is_obeyed() -> Result<()> {
 }
 
 #[test]
+#[ignore = "needs releases"]
 fn every_field_and_rpc_of_each_release_is_there() -> Result<()> {
     let now = current()?;
     for release in releases::all()? {
@@ -38,6 +40,7 @@ fn every_field_and_rpc_of_each_release_is_there() -> Result<()> {
 
 /// A released controller would drop a field or refuse a write that it doesn't know, and its state would differ from that of the others.
 #[test]
+#[ignore = "needs releases"]
 fn a_new_write_or_stored_field_needs_a_new_schema() -> Result<()> {
     let (mut stored, mut released) = (current()?, BTreeSet::new());
     stored.retain(|declaration| declaration.starts_with("drydock.state.v1."));

@@ -103,8 +103,8 @@ fn markers(file: &SourceFile) -> (Vec<(String, Test)>, Vec<String>) {
     (found, wrong)
 }
 
-/// Marks a test that only `.ci/run --full` runs. Such a test still counts for a rule.
-const FULL: &str = "#[ignore = \"full\"]";
+/// The starts of the marks of tests that only `.ci/run` runs. Such a test still counts for a rule.
+const RUN_BY_CI: [&str; 2] = ["#[ignore = \"full", "#[ignore = \"needs "];
 
 /// The test that the comment on line `at` (from 0) stands above, or inside of.
 fn test_of(lines: &[&str], at: usize, bodies: &[(String, usize, usize)]) -> Result<String, String> {
@@ -127,7 +127,10 @@ fn test_of(lines: &[&str], at: usize, bodies: &[(String, usize, usize)]) -> Resu
     if !attributes.iter().any(|line| line.starts_with("#[test]") || line.starts_with("#[tokio::test")) {
         return Err(format!("{name} is no test"));
     }
-    if attributes.iter().any(|line| line.starts_with("#[ignore") && *line != FULL) {
+    if attributes
+        .iter()
+        .any(|line| line.starts_with("#[ignore") && !RUN_BY_CI.iter().any(|mark| line.starts_with(mark)))
+    {
         return Err(format!("{name} is ignored, so it shows nothing"));
     }
     Ok(name)
@@ -221,7 +224,7 @@ fn every_rule_has_a_test() {
 }
 
 #[test]
-#[ignore = "prints the rules with their tests, for whoever looks for one"]
+#[ignore = "report: the rules with their tests, for whoever looks for one"]
 #[allow(clippy::print_stdout, reason = "its purpose")]
 fn print_the_rules() {
     let (rules, tests, _) = read();

@@ -5,7 +5,7 @@ mod issuer;
 
 use anyhow::{Context as _, Result, ensure};
 use drydock_model::zip;
-use drydock_tests::aws_clients::Stack;
+use drydock_tests::aws_clients::{Stack, Tool};
 use drydock_tests::aws_port::{self, call_in, call_rest};
 use drydock_tests::balancer::start_edge;
 use drydock_tests::cluster::{Cluster, Options};
@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::TcpListener;
 
-use crate::stacks::{copy, terraform};
+use crate::stacks::copy;
 
 /// Admits the user `ann`. The response suits simple responses as well as policies.
 const AUTHORIZER: &str = r#"
@@ -120,9 +120,10 @@ async fn a_token_opens_the_way_from_a_domain_to_an_instance_of_cloud_map() -> Re
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs docker, engines, terraform"]
 async fn lambda_authorizers_from_terraform_guard_a_task_and_a_mock() -> Result<()> {
-    let Some((image, tool)) = engines::image().zip(terraform()) else { return Ok(()) };
+    let image = engines::image()?;
+    let tool = Tool::terraform()?;
     let cluster = engines::cluster(&image, Options::default()).await?;
     let edge = start_edge(&cluster)?;
     let home = cluster.folder().join("stack");

@@ -11,7 +11,6 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::clean::pids;
-use crate::is_installed;
 use crate::stacks::Up;
 
 /// Waits until so many instances have joined, and so many tasks run on them. Gives the instances.
@@ -28,11 +27,8 @@ async fn settled(up: &Up, instances: usize, tasks: u64, gone: &Value) -> Result<
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs aws"]
 async fn managed_scaling_adds_machines_and_a_refresh_replaces_them() -> Result<()> {
-    if !is_installed("aws") {
-        drydock_tests::skipped("the AWS CLI isn't installed");
-        return Ok(());
-    }
     let _stage = Stage::share(false).await?;
     let folder = TempDir::with_prefix_in("groups-", stage::scratch())?;
     let (up, running) =
@@ -74,12 +70,8 @@ async fn managed_scaling_adds_machines_and_a_refresh_replaces_them() -> Result<(
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs aws"]
 async fn the_machines_of_another_region_join_its_cluster() -> Result<()> {
-    if !is_installed("aws") {
-        drydock_tests::skipped("the AWS CLI isn't installed");
-        return Ok(());
-    }
     let _stage = Stage::share(false).await?;
     let folder = TempDir::with_prefix_in("groups-", stage::scratch())?;
     let (up, running) =

@@ -1,7 +1,6 @@
 //! Metrics, alarms, scaling and schedules in real processes.
 
 use std::ops::RangeInclusive;
-use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
@@ -13,17 +12,13 @@ use drydock_tests::{wait, workspace};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::stacks::{Up, opentofu, terraform};
+use crate::stacks::Up;
 
 const WAIT: Duration = Duration::from_secs(240);
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs boto3"]
 async fn a_custom_metric_fires_an_alarm_and_all_protocols_agree() -> Result<()> {
-    let probe = Command::new("python3").args(["-c", "from botocore.parsers import RpcV2CBORParser"]).output();
-    if !probe.is_ok_and(|output| output.status.success()) {
-        drydock_tests::skipped("it needs a botocore that speaks CBOR");
-        return Ok(());
-    }
     let (_stage, folder) = (Stage::share(false).await?, TempDir::with_prefix_in("alarm-", stage::scratch())?);
     let (up, running) = Up::start(folder.path(), &["--runtime=simulated", "--instances=1"]).await?;
     let script = workspace::root().join("tests/clients/cloudwatch.py");
@@ -32,23 +27,24 @@ async fn a_custom_metric_fires_an_alarm_and_all_protocols_agree() -> Result<()> 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs docker, terraform"]
 async fn the_example_reacts_on_docker_while_the_leader_is_killed() -> Result<()> {
-    let Some((_engine, tool)) = crate::containers::engine()?.zip(terraform()) else { return Ok(()) };
+    let _engine = crate::containers::engine()?;
+    let tool = Tool::terraform()?;
     react("docker", tool).await
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs terraform"]
 async fn the_example_reacts_when_simulated_while_the_leader_is_killed() -> Result<()> {
-    let Some(tool) = terraform() else { return Ok(()) };
+    let tool = Tool::terraform()?;
     react("simulated", tool).await
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs opentofu"]
 async fn the_example_reacts_with_opentofu_and_provider_6() -> Result<()> {
-    let Some(tool) = opentofu() else { return Ok(()) };
+    let tool = Tool::opentofu()?;
     react("simulated", tool).await
 }
 

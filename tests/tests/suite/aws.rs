@@ -1,5 +1,5 @@
 //! AWS's own clients against three controllers: the AWS CLI with its waiters, and Terraform with the AWS provider. They know
-//! nothing of Drydock but an endpoint. Where one isn't installed its test says that it is skipped.
+//! nothing of Drydock but an endpoint.
 
 use std::path::PathBuf;
 use std::process::Command;
@@ -17,7 +17,6 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::task::JoinHandle;
 
 use super::containers::{clean_up, engine, running};
-use super::is_installed;
 
 /// The AWS CLI, sent to one controller after the other.
 struct Aws<'a> {
@@ -61,11 +60,8 @@ impl Aws<'_> {
 
 /// From a cluster to a rollback, as somebody would type it. The waiters are botocore's own.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs aws"]
 async fn the_aws_cli_walks_from_a_cluster_to_a_rollback() -> Result<()> {
-    if !is_installed("aws") {
-        drydock_tests::skipped("the AWS CLI isn't installed");
-        return Ok(());
-    }
     let cluster = Cluster::start(Options { instances: 3, healthy_after_ms: 200, ..Options::default() }).await?;
     let mut aws = Aws { cluster: &cluster, turn: 0 };
     let containers = |image: &str| format!("--container-definitions name=app,image={image},memory=64,essential=true");
@@ -121,13 +117,9 @@ async fn the_aws_cli_walks_from_a_cluster_to_a_rollback() -> Result<()> {
 
 /// On Docker the waiters end when the containers run, and when they don't any more.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs aws, docker"]
 async fn what_the_waiters_wait_for_is_there() -> Result<()> {
-    if !is_installed("aws") {
-        drydock_tests::skipped("the AWS CLI isn't installed");
-        return Ok(());
-    }
-    let Some(engine) = engine()? else { return Ok(()) };
+    let engine = engine()?;
     let cluster = Cluster::start(Options { instances: 1, runtime: "docker", ..Options::default() }).await?;
     let mut aws = Aws { cluster: &cluster, turn: 0 };
     let container = format!("name=app,image={IMAGE},memory=32,essential=true,command=sleep,1000000,stopTimeout=2");
@@ -192,17 +184,10 @@ async fn a_reset_stops_everything(cluster: &Cluster, aws: &mut Aws<'_>) -> Resul
     Ok(())
 }
 
-fn pinned_python() -> Option<String> {
-    let python = std::env::var("DRYDOCK_TEST_PYTHON").ok();
-    if python.is_none() {
-        drydock_tests::skipped("DRYDOCK_TEST_PYTHON names no Python with the pinned botocore");
-    }
-    python
-}
-
 #[test]
+#[ignore = "needs pytest"]
 fn every_operation_of_the_pinned_model_is_served() -> Result<()> {
-    let Some(python) = pinned_python() else { return Ok(()) };
+    let python = drydock_tests::provided("DRYDOCK_TEST_PYTHON")?;
     let script = "import botocore.session; print(*botocore.session.Session().get_service_model('ecs').operation_names)";
     let listing = Run::of(Command::new(python).args(["-c", script]))?;
     ensure!(listing.stdout.contains("RunTask"), "{}", listing.stderr);
@@ -216,9 +201,9 @@ fn every_operation_of_the_pinned_model_is_served() -> Result<()> {
 
 /// boto3 calls each operation, and botocore's own model of ECS is held against every answer.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs pytest"]
 async fn every_answer_is_as_botocore_models_it() -> Result<()> {
-    let Some(python) = pinned_python() else { return Ok(()) };
+    let python = drydock_tests::provided("DRYDOCK_TEST_PYTHON")?;
     let mut cluster =
         Cluster::start(Options { instances: 3, gpus: 1, healthy_after_ms: 200, ..Options::default() }).await?;
     let script = workspace::root().join("tests/clients/conformance.py");
@@ -276,7 +261,7 @@ struct Terraform {
 impl Terraform {
     /// Laid and initialised.
     fn of(cluster: &Cluster, endpoint: usize) -> Result<Self> {
-        let mirror = provider_mirror().context("no mirror")?;
+        let mirror = provider_mirror()?;
         let home = cluster.folder().join("terraform");
         std::fs::create_dir(&home)?;
         let settings = format!("provider_installation {{\n  filesystem_mirror {{\n    path = {mirror:?}\n  }}\n}}\n");
@@ -320,14 +305,6 @@ impl Terraform {
         );
         Ok(())
     }
-}
-
-pub(super) fn has_terraform() -> bool {
-    let there = is_installed("terraform") && provider_mirror().is_some();
-    if !there {
-        drydock_tests::skipped("Terraform needs a folder tf-plugins with the AWS provider");
-    }
-    there
 }
 
 /// Terraform asks for the service within this. Before that it starts its provider twice, hundreds of megabytes of program: on a busy
@@ -376,11 +353,8 @@ fn ecs_of(cluster: &Cluster) -> Result<Ecs> {
 /// time that Terraform waits for the service the leader gets a kill -9: first another controller than the one that is asked, then
 /// that one itself.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs terraform"]
 async fn terraform_applies_though_leaders_are_killed_and_then_has_nothing_to_do() -> Result<()> {
-    if !has_terraform() {
-        return Ok(());
-    }
     let mut cluster = Cluster::start(Options { instances: 2, healthy_after_ms: 200, ..Options::default() }).await?;
     let endpoint = (cluster.leader().await? + 1) % 3;
     let terraform = Terraform::of(&cluster, endpoint)?;

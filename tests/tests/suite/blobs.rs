@@ -218,6 +218,7 @@ async fn a_damaged_layer_is_reported_as_missing_and_a_push_heals_it() -> Result<
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs releases"]
 async fn a_backup_of_each_earlier_release_restores() -> Result<()> {
     for release in releases::all()? {
         let folder = tempfile::tempdir()?;
@@ -244,13 +245,10 @@ async fn a_backup_of_each_earlier_release_restores() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs root"]
 async fn a_controller_without_room_relays_reads_and_isn_t_left_with_too_few_copies() -> Result<()> {
     let mut cluster = Cluster::prepare(Options { instances: 0, ..Options::default() }).await?;
-    let Some(_disk) = Mounted::at(&cluster.controllers[2].data_dir, 200)? else {
-        drydock_tests::skipped("a small file system needs the right to mount one");
-        return Ok(());
-    };
+    let _disk = Mounted::at(&cluster.controllers[2].data_dir, 200)?;
     cluster.begin().await?;
     let bytes: Vec<u8> = (0..600_000_u32).map(|at| at.to_le_bytes()[1]).collect();
     for (first, body) in [("PUT /shop", &b""[..]), ("PUT /shop/a", &bytes)] {

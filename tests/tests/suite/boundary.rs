@@ -87,6 +87,7 @@ fn stack(task: &Web<'_>, name: &str, kind: &str, properties: &Value) -> Result<S
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs curl"]
 async fn a_task_gains_no_rights_through_schedules_stacks_workflows_or_rules() -> Result<()> {
     let mut cluster = Cluster::start(Options { controllers: 1, instances: 1, ..Options::default() }).await?;
     let task = tenant(&mut cluster).await?;
@@ -180,9 +181,9 @@ async fn send(cluster: &Cluster) -> Result<Value> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs releases"]
 async fn the_automation_of_an_earlier_release_keeps_running_and_its_mistakes_are_contained() -> Result<()> {
-    let Some(release) = releases::all()?.into_iter().find(|release| release.name == "dccfcb3") else { return Ok(()) };
+    let release = releases::named("dccfcb3")?;
     let folder = tempfile::tempdir()?;
     let options =
         Options { controllers: 1, instances: 0, program: release.unpack(folder.path())?, ..Options::default() };

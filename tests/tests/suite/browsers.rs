@@ -1,5 +1,5 @@
 //! A page that somebody opens on the machine where a cluster runs, in a real browser: it reaches every port, and is heard at none.
-//! Without Chromium the test says that it is skipped; the table of headers is the model's.
+//! The table of headers is the model's.
 
 use std::path::Path;
 use std::process::Command;
@@ -58,11 +58,8 @@ fn shown(home: &Path, url: &str) -> Result<String> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs chromium"]
 async fn a_page_that_somebody_opens_commands_no_cluster() -> Result<()> {
-    if !chromium::is_installed() {
-        drydock_tests::skipped("Chromium isn't installed");
-        return Ok(());
-    }
     let cluster = Cluster::start(Options { controllers: 1, instances: 0, ..Options::default() }).await?;
     let (aws, api) = (&cluster.controllers[0].aws_address, &cluster.controllers[0].api_address);
     aws_port::done(aws, "CreateCluster", &json!({ "clusterName": "kept" }))?;

@@ -10,8 +10,6 @@ use drydock_tests::process::Run;
 use drydock_tests::wait;
 use sha2::{Digest as _, Sha256};
 
-use crate::is_installed;
-
 /// For S3, as far as anybody looks.
 pub(crate) const SIGNED: &str = "Authorization: AWS4-HMAC-SHA256 Credential=any/20261126/us-east-1/s3/aws4_request";
 
@@ -251,12 +249,8 @@ async fn bytes_outlive_the_controller_that_took_them_and_garbage_goes() -> Resul
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs aws, terraform"]
 async fn the_aws_cli_copies_in_parts_and_terraform_keeps_its_state() -> Result<()> {
-    if !is_installed("aws") || !is_installed("terraform") {
-        drydock_tests::skipped("the AWS CLI or Terraform isn't installed");
-        return Ok(());
-    }
     let cluster = Cluster::start(Options { controllers: 1, instances: 0, ..Options::default() }).await?;
     let (folder, done) = (cluster.folder(), |line: &str| run(&cluster, 0, line)?.ok());
     let large: Vec<u8> = (0..9_000_000_u32).map(|at| at.to_le_bytes()[2]).collect();

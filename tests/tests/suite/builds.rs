@@ -1,7 +1,7 @@
 //! Builds on Docker, the deployment of their images, and the Terraform resources around them.
 
 use anyhow::{Context as _, Result, ensure};
-use drydock_tests::aws_clients::Stack;
+use drydock_tests::aws_clients::{Stack, Tool};
 use drydock_tests::aws_port::{call_in, call_rest, done};
 use drydock_tests::cluster::{Cluster, Options};
 use drydock_tests::docker::{self, Engine};
@@ -9,7 +9,7 @@ use drydock_tests::ecs_client::SETTLE_MAX;
 use drydock_tests::{engines, wait, workspace};
 use serde_json::{Value, json};
 
-use crate::stacks::{copy, terraform};
+use crate::stacks::copy;
 use crate::task_roles::iam;
 use crate::trust_callers::Web;
 
@@ -33,10 +33,9 @@ artifacts: {files: ["**/*"]}
 "#;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs docker"]
 async fn a_build_runs_the_buildspec_of_its_source_and_its_images_are_deployed() -> Result<()> {
-    let Some(engine) = Engine::reach().inspect_err(|why| drydock_tests::skipped(&why.to_string())).ok() else {
-        return Ok(());
-    };
+    let engine = Engine::reach()?;
     engine.need_image()?;
     let options = Options { controllers: 1, docker_host: Some(engine.host()), ..Options::default() };
     let cluster = engines::cluster(docker::IMAGE, options).await?;
@@ -104,11 +103,9 @@ async fn a_build_runs_the_buildspec_of_its_source_and_its_images_are_deployed() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs curl, docker"]
 async fn a_build_in_a_closed_cluster_has_only_the_permissions_of_its_role() -> Result<()> {
-    let Some(engine) = Engine::reach().inspect_err(|why| drydock_tests::skipped(&why.to_string())).ok() else {
-        return Ok(());
-    };
+    let engine = Engine::reach()?;
     engine.need_image()?;
     let options = Options { controllers: 1, docker_host: Some(engine.host()), ..Options::default() };
     let mut cluster = engines::cluster(docker::IMAGE, options).await?;
@@ -157,9 +154,9 @@ phases: { build: { commands: [echo $TAG >tag, touch 'a b+ü'] } }\nartifacts: { 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs terraform"]
 async fn a_pipeline_and_the_settings_of_x_ray_apply_with_an_empty_second_plan() -> Result<()> {
-    let Some(tool) = terraform() else { return Ok(()) };
+    let tool = Tool::terraform()?;
     let cluster = Cluster::start(Options { controllers: 1, ..Options::default() }).await?;
     let home = cluster.folder().join("stack");
     copy(&workspace::root().join("tests/clients/builds"), &home, ("", ""))?;

@@ -23,16 +23,6 @@ struct Cdk {
 }
 
 impl Cdk {
-    fn python() -> Option<PathBuf> {
-        let python = std::env::var_os("DRYDOCK_TEST_CDK")
-            .map(PathBuf::from)
-            .filter(|python| python.with_file_name("cdk").exists());
-        if python.is_none() {
-            drydock_tests::skipped("DRYDOCK_TEST_CDK names no Python with the CDK and its command");
-        }
-        python
-    }
-
     fn run(&self, arguments: &[&str]) -> Result<String> {
         let mut command = self.sandbox.command(self.python.with_file_name("cdk"));
         command.env("CDK_DISABLE_CLI_TELEMETRY", "true").env("CDK_DISABLE_VERSION_CHECK", "1");
@@ -93,12 +83,13 @@ async fn await_image(address: &str, image: &str) -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs cdk, docker, engines, namespaces"]
 async fn the_cdk_command_deploys_hotswaps_and_destroys_an_app_with_providers() -> Result<()> {
-    let Some((image, python)) = engines::image().zip(Cdk::python()) else { return Ok(()) };
+    let image = engines::image()?;
+    let python = PathBuf::from(drydock_tests::provided("DRYDOCK_TEST_CDK")?);
     let cluster = engines::cluster(&image, Options { controllers: 1, ..Options::default() }).await?;
     let address = &cluster.controllers[0].aws_address;
-    let Some(sandbox) = Isolated::new(address)? else { return cluster.finish().await };
+    let sandbox = Isolated::new(address)?;
     let cdk = Cdk { python, sandbox };
     let engine = Engine::reach()?;
     push_images(&cluster, &engine).await?;

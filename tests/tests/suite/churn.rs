@@ -1,5 +1,5 @@
 //! Tasks are started and stopped in a row while their agent and Docker are killed at random moments: each ends as was done to
-//! it, and in the end nothing of them is left. Without an engine of its own this says so and passes.
+//! it, and in the end nothing of them is left.
 
 use std::time::{Duration, Instant};
 
@@ -158,12 +158,9 @@ impl Stage {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs dockerd"]
 async fn tasks_end_as_was_done_to_them_and_leave_nothing() -> Result<()> {
-    let Some(mut docker) = Own::lay(true)? else {
-        drydock_tests::skipped("an engine of the test's own needs root and dockerd");
-        return Ok(());
-    };
+    let mut docker = Own::lay(true)?;
     let asked = number("DRYDOCK_TEST_TASKS").and_then(|tasks| usize::try_from(tasks).ok());
     let (wanted, spares_docker) = (asked.unwrap_or(TASKS), asked.is_none());
     let seed = number("DRYDOCK_TEST_TASKS_SEED").unwrap_or(u64::from(std::process::id())).max(1);

@@ -1,5 +1,5 @@
 //! `drydock up --clean`: everything of a run is killed, supervisor and all, with a task that has a volume; then it goes, and what
-//! is somebody else's stays. Without a Docker engine this says so and passes.
+//! is somebody else's stays.
 
 use std::path::Path;
 use std::process::Command;
@@ -84,8 +84,9 @@ fn left(engine: &Engine, task: &str) -> Result<usize> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs docker"]
 async fn what_killed_runs_left_is_removed_and_nothing_else() -> Result<()> {
-    let Some(engine) = engine()? else { return Ok(()) };
+    let engine = engine()?;
     let _stage = Stage::take().await?;
     let folders = TempDir::with_prefix_in("clean-", stage::scratch())?;
     let [one, gone] = ["one", "gone"].map(|name| folders.path().join(name));

@@ -1,5 +1,5 @@
 //! What people deploy with beside the AWS CLI and Terraform: Ansible's modules for ECS, and the command `ecs` of the package
-//! ecs-deploy. Each does the same twice, and the second time finds it done. Without one its test says that it is skipped.
+//! ecs-deploy. Each does the same twice, and the second time finds it done.
 
 use std::process::Command;
 
@@ -41,13 +41,8 @@ fn played(cluster: &Cluster) -> Result<String> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs deployers"]
 async fn ansible_has_nothing_to_change_the_second_time() -> Result<()> {
-    let there = Command::new("ansible-doc").arg("community.aws.ecs_service").output();
-    if !there.is_ok_and(|output| String::from_utf8_lossy(&output.stdout).contains("ecs_service")) {
-        drydock_tests::skipped("Ansible isn't installed, or lacks the collection community.aws");
-        return Ok(());
-    }
     let cluster = Cluster::start(small()).await?;
     let first = played(&cluster)?;
     ensure!(first.contains("changed=4 "), "{first}");
@@ -66,13 +61,8 @@ fn ecs(cluster: &Cluster, arguments: &str) -> Result<String> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs deployers"]
 async fn ecs_deploy_deploys_scales_and_runs() -> Result<()> {
-    let version = Command::new("ecs").arg("--version").output();
-    if !version.is_ok_and(|output| String::from_utf8_lossy(&output.stdout).contains("ecs-deploy")) {
-        drydock_tests::skipped("ecs-deploy isn't installed");
-        return Ok(());
-    }
     let cluster = Cluster::start(small()).await?;
     let aws = &cluster.controllers[0].aws_address;
     done(aws, "RegisterTaskDefinition", &web("web", "nginx:1"))?;

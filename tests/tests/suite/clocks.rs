@@ -1,4 +1,4 @@
-//! A process whose machine has a wrong clock, by Debian's libfaketime; without it that is skipped. The controller's own tests have
+//! A process whose machine has a wrong clock, by Debian's libfaketime. The controller's own tests have
 //! more cases, with clocks that they set.
 
 use std::os::unix::fs::PermissionsExt as _;
@@ -27,12 +27,9 @@ fn of_secrets(address: &str, operation: &str, request: &Value) -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs faketime"]
 async fn a_start_with_a_clock_that_is_weeks_ahead_purges_no_secret() -> Result<()> {
     let library = PathBuf::from(format!("/usr/lib/{}-linux-gnu/faketime/libfaketimeMT.so.1", std::env::consts::ARCH));
-    if !library.exists() {
-        drydock_tests::skipped("libfaketime isn't installed");
-        return Ok(());
-    }
     let mut cluster = Cluster::start(Options { controllers: 1, instances: 0, ..Options::default() }).await?;
     let address = cluster.controllers[0].aws_address.clone();
     of_secrets(&address, "CreateSecret", &json!({ "Name": "db" }))?;

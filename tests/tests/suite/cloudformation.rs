@@ -9,11 +9,10 @@ use drydock_tests::aws_port::call_in;
 use drydock_tests::cluster::{Cluster, Options};
 use drydock_tests::process::{Process, Run};
 use drydock_tests::stage::{self, Stage};
-use drydock_tests::{docker, wait, workspace};
+use drydock_tests::{wait, workspace};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::aws::has_terraform;
 use crate::stack_answers::{NEXT, StandIns, URL, is_on_docker};
 use crate::stacks::{Up, WAIT, copy, nothing_is_left};
 
@@ -103,12 +102,9 @@ async fn come_and_go(up: &Up, home: &Path, stacks: &[(&str, &str)], image: &str)
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs stacks"]
 async fn whole_stacks_answer_update_and_leave_nothing() -> Result<()> {
-    let Some(source) = std::env::var_os("DRYDOCK_TEST_STACKS").map(PathBuf::from) else {
-        drydock_tests::skipped("it needs a folder of stacks in DRYDOCK_TEST_STACKS");
-        return Ok(());
-    };
+    let source = PathBuf::from(drydock_tests::provided("DRYDOCK_TEST_STACKS")?);
     let _stage = if is_on_docker() { Stage::take().await? } else { Stage::share(false).await? };
     let _images = is_on_docker().then(|| StandIns::make(CASES.iter().map(|case| case.2))).transpose()?;
     let (folder, runtime) =
@@ -168,12 +164,8 @@ fn write_assembly(folder: &Path) -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs docker"]
 async fn a_cloud_assembly_is_deployed_in_order_and_its_image_is_pushed() -> Result<()> {
-    if let Err(error) = docker::Engine::reach() {
-        drydock_tests::skipped(&format!("it needs Docker: {error}"));
-        return Ok(());
-    }
     let cluster = Cluster::start(Options { controllers: 1, instances: 0, ..Options::default() }).await?;
     let (folder, address) = (cluster.folder().join("cdk.out"), &cluster.controllers[0].aws_address);
     write_assembly(&folder)?;
@@ -203,14 +195,8 @@ async fn the_wait_for_a_deployment_ends_at_its_timeout() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs boto3, terraform"]
 async fn boto3_and_terraform_deploy_stacks() -> Result<()> {
-    let has_boto3 =
-        Command::new("python3").args(["-c", "import boto3"]).output().is_ok_and(|output| output.status.success());
-    if !has_boto3 || !has_terraform() {
-        drydock_tests::skipped("it needs boto3 and Terraform");
-        return Ok(());
-    }
     let cluster = Cluster::start(Options { instances: 0, ..Options::default() }).await?;
     let (mut command, address) = (client("python3", cluster.folder()), &cluster.controllers[0].aws_address);
     command

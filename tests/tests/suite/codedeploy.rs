@@ -13,8 +13,6 @@ use drydock_tests::ecs_client::{Ecs, SETTLE_MAX};
 use drydock_tests::process::Run;
 use serde_json::{Value, json};
 
-use super::is_installed;
-
 const APPSPEC: &str = "version: 0.0\nResources:\n  - TargetService:\n      Type: AWS::ECS::Service\n      Properties:\n        \
                        TaskDefinition: <TASK_DEFINITION>\n        LoadBalancerInfo:\n          ContainerName: web\n          \
                        ContainerPort: 80\n";
@@ -100,11 +98,8 @@ fn deploy_from_s3(cluster: &Cluster, definition: &str) -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs aws"]
 async fn aws_ecs_deploy_moves_traffic_without_a_failure() -> Result<()> {
-    if !is_installed("aws") {
-        drydock_tests::skipped("the AWS CLI isn't installed");
-        return Ok(());
-    }
     let cluster = Cluster::start(Options { healthy_after_ms: 200, ..Options::default() }).await?;
     let ecs = Ecs { apis: cluster.apis()? };
     let balancer = Balancer::make(&ecs.apis, 2).await?;

@@ -1,12 +1,11 @@
 //! Real containers: where a Docker engine is reachable, a service runs as containers, a container that is killed behind
-//! our back is replaced, exit codes and logs come through, and a restarted agent finds its containers again. Without an
-//! engine these tests say so and pass.
+//! our back is replaced, exit codes and logs come through, and a restarted agent finds its containers again.
 
 use anyhow::{Context as _, Result, ensure};
 use drydock_proto::control::{GetLogsRequest, LogLine};
 use drydock_proto::ecs;
 use drydock_tests::cluster::{CLUSTER, Cluster, Options};
-use drydock_tests::docker::{self, Engine, IMAGE};
+use drydock_tests::docker::{Engine, IMAGE};
 use drydock_tests::ecs_client::{Ecs, SETTLE_MAX};
 use drydock_tests::process::Process;
 use drydock_tests::wait;
@@ -16,18 +15,11 @@ use crate::identities;
 
 const TASK_LABEL: &str = "com.amazonaws.ecs.task-arn";
 
-/// The engine, or `None` with a word on why.
-pub(crate) fn engine() -> Result<Option<Engine>> {
-    match Engine::reach() {
-        Ok(engine) => {
-            engine.need_image()?;
-            Ok(Some(engine))
-        }
-        Err(error) => {
-            drydock_tests::skipped(&format!("no Docker engine is reachable ({error:#})"));
-            Ok(None)
-        }
-    }
+/// The engine, with the tests' image.
+pub(crate) fn engine() -> Result<Engine> {
+    let engine = Engine::reach()?;
+    engine.need_image()?;
+    Ok(engine)
 }
 
 fn definition(family: &str, command: &[&str]) -> Value {
@@ -64,8 +56,9 @@ pub(crate) fn running(engine: &Engine, task: &str) -> Result<Vec<Value>> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs docker"]
 async fn a_service_runs_as_containers_and_survives_its_agent() -> Result<()> {
-    let Some(engine) = engine()? else { return Ok(()) };
+    let engine = engine()?;
     let (mut cluster, ecs) = with_docker().await?;
     ecs.register(&definition("sleeper", &["sleep", "1000000"])).await?;
     ecs.create_service("sleeper", "sleeper:1", 2).await?;
@@ -110,8 +103,9 @@ async fn a_service_runs_as_containers_and_survives_its_agent() -> Result<()> {
 
 // rule: 2.1/reason-essential-exited, 2.1/reason-cannot-pull
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs docker"]
 async fn exit_codes_and_logs_come_through() -> Result<()> {
-    let Some(engine) = engine()? else { return Ok(()) };
+    let engine = engine()?;
     let (cluster, ecs) = with_docker().await?;
     ecs.register(&definition("job", &["sh", "-c", "echo done with it; exit 7"])).await?;
     let arn = ecs.run("job", 1).await?[0].task_arn().to_owned();
@@ -145,13 +139,9 @@ async fn exit_codes_and_logs_come_through() -> Result<()> {
 
 // rule: 2.5/agent-uri
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs docker, root"]
 async fn a_task_protects_itself() -> Result<()> {
-    let Some(engine) = engine()? else { return Ok(()) };
-    if !docker::may_enter_networks()? {
-        drydock_tests::skipped("an agent enters containers' networks only as root");
-        return Ok(());
-    }
+    let engine = engine()?;
     let (cluster, ecs) = with_docker().await?;
     // In bridge mode the endpoint comes just after the container: asked until it answers, and not whoever else has that address
     // in the machine's own network. (nc ends well, and without a word, where the answer takes longer than it waits.)
@@ -259,13 +249,9 @@ async fn logs(ecs: &Ecs, task: &str) -> Result<Vec<LogLine>> {
 
 /// Its AWS port answers an ordinary request of ECS, and the Fleet page shows what it really uses.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs docker, root"]
 async fn with_another_cloud_behind_it_a_task_finds_the_aws_port_and_its_use_is_shown() -> Result<()> {
-    let Some(engine) = engine()? else { return Ok(()) };
-    if !drydock_tests::docker::may_enter_networks()? {
-        drydock_tests::skipped("containers' networks may not be entered from here");
-        return Ok(());
-    }
+    let engine = engine()?;
     let mut cluster =
         Cluster::prepare(Options { controllers: 1, instances: 1, runtime: "docker", ..Options::default() }).await?;
     // Nothing is asked of it.

@@ -15,8 +15,6 @@ use drydock_tests::stage::{self, Stage};
 use drydock_tests::{ports, wait};
 use tempfile::TempDir;
 
-use super::is_installed;
-
 /// Lines as they are in `~/.aws/credentials`.
 const KEYS: &str = "\
 [ann]
@@ -43,56 +41,44 @@ except botocore.exceptions.ClientError as error:
     print(error.response['Error']['Code'], error.response['ResponseMetadata']['HTTPStatusCode'])
 ";
 
-fn has_boto3() -> bool {
-    let there = Command::new("python3").args(["-c", "import boto3"]).output();
-    there.is_ok_and(|output| output.status.success())
-}
-
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs aws, boto3"]
 async fn aws_s_clients_are_let_in_with_a_key_of_the_file_alone() -> Result<()> {
     let options = Options { controllers: 1, instances: 0, keys: Some(KEYS), ..Options::default() };
     let cluster = Cluster::start(options).await?;
     let endpoint = format!("http://{}", cluster.controllers[0].aws_address);
-    if is_installed("aws") {
-        let run = |profile: &str, arguments: &[&str]| -> Result<Run> {
-            let mut command = client("aws", cluster.folder());
-            command.env_remove("AWS_ACCESS_KEY_ID").env_remove("AWS_SECRET_ACCESS_KEY");
-            // The very file that the controllers were told.
-            command.env("AWS_SHARED_CREDENTIALS_FILE", cluster.folder().join("keys")).env("AWS_PROFILE", profile);
-            Run::of(command.args(["--endpoint-url", &endpoint]).args(arguments))
-        };
-        for (profile, name) in [("ann", "of-ann"), ("late", "of-late")] {
-            let made = run(profile, &["ecs", "create-cluster", "--cluster-name", name])?;
-            ensure!(made.code == 0, "{profile}: {}{}", made.stdout, made.stderr);
-            let who = run(profile, &["sts", "get-caller-identity", "--query", "Arn", "--output", "text"])?;
-            assert_eq!(who.stdout.trim(), format!("arn:aws:iam::000000000000:user/{profile}"), "{}", who.stderr);
-        }
-        let other = run("ann", &["sts", "decode-authorization-message", "--encoded-message", "x"])?;
-        assert!(other.code != 0 && other.stderr.contains("(InvalidAction)"), "{}{}", other.stdout, other.stderr);
-        let mut wrong = client("aws", cluster.folder());
-        let ran = Run::of(wrong.args(["--endpoint-url", &endpoint, "ecs", "create-cluster", "--cluster-name", "no"]))?;
-        let words = ["UnrecognizedClientException", "The security token included in the request is invalid."];
-        assert!(ran.code != 0 && words.iter().all(|word| ran.stderr.contains(word)), "{}{}", ran.stdout, ran.stderr);
-    } else {
-        drydock_tests::skipped("the AWS CLI isn't installed");
+    let run = |profile: &str, arguments: &[&str]| -> Result<Run> {
+        let mut command = client("aws", cluster.folder());
+        command.env_remove("AWS_ACCESS_KEY_ID").env_remove("AWS_SECRET_ACCESS_KEY");
+        // The very file that the controllers were told.
+        command.env("AWS_SHARED_CREDENTIALS_FILE", cluster.folder().join("keys")).env("AWS_PROFILE", profile);
+        Run::of(command.args(["--endpoint-url", &endpoint]).args(arguments))
+    };
+    for (profile, name) in [("ann", "of-ann"), ("late", "of-late")] {
+        let made = run(profile, &["ecs", "create-cluster", "--cluster-name", name])?;
+        ensure!(made.code == 0, "{profile}: {}{}", made.stdout, made.stderr);
+        let who = run(profile, &["sts", "get-caller-identity", "--query", "Arn", "--output", "text"])?;
+        assert_eq!(who.stdout.trim(), format!("arn:aws:iam::000000000000:user/{profile}"), "{}", who.stderr);
     }
-    if has_boto3() {
-        let script = cluster.folder().join("script.py");
-        std::fs::write(&script, SCRIPT)?;
-        let table = [
-            (["AKIAANN", "hers/and+hers", ""], "fine arn:aws:iam::000000000000:user/ann"),
-            (["ASIALATE", "s", "IQoJb3JpZ2luX2VjE=="], "fine arn:aws:iam::000000000000:user/late"),
-            (["AKIAANN", "his", ""], "InvalidSignatureException 400"),
-            (["AKIAEVE", "x", ""], "UnrecognizedClientException 400"),
-            (["ASIALATE", "s", ""], "UnrecognizedClientException 400"),
-        ];
-        for (credentials, expected) in table {
-            let mut command = client("python3", cluster.folder());
-            let ran = Run::of(command.arg(&script).arg(&endpoint).args(credentials))?;
-            assert_eq!(ran.stdout.trim(), expected, "{credentials:?}: {}", ran.stderr);
-        }
-    } else {
-        drydock_tests::skipped("boto3 isn't installed");
+    let other = run("ann", &["sts", "decode-authorization-message", "--encoded-message", "x"])?;
+    assert!(other.code != 0 && other.stderr.contains("(InvalidAction)"), "{}{}", other.stdout, other.stderr);
+    let mut wrong = client("aws", cluster.folder());
+    let ran = Run::of(wrong.args(["--endpoint-url", &endpoint, "ecs", "create-cluster", "--cluster-name", "no"]))?;
+    let words = ["UnrecognizedClientException", "The security token included in the request is invalid."];
+    assert!(ran.code != 0 && words.iter().all(|word| ran.stderr.contains(word)), "{}{}", ran.stdout, ran.stderr);
+    let script = cluster.folder().join("script.py");
+    std::fs::write(&script, SCRIPT)?;
+    let table = [
+        (["AKIAANN", "hers/and+hers", ""], "fine arn:aws:iam::000000000000:user/ann"),
+        (["ASIALATE", "s", "IQoJb3JpZ2luX2VjE=="], "fine arn:aws:iam::000000000000:user/late"),
+        (["AKIAANN", "his", ""], "InvalidSignatureException 400"),
+        (["AKIAEVE", "x", ""], "UnrecognizedClientException 400"),
+        (["ASIALATE", "s", ""], "UnrecognizedClientException 400"),
+    ];
+    for (credentials, expected) in table {
+        let mut command = client("python3", cluster.folder());
+        let ran = Run::of(command.arg(&script).arg(&endpoint).args(credentials))?;
+        assert_eq!(ran.stdout.trim(), expected, "{credentials:?}: {}", ran.stderr);
     }
     cluster.finish().await
 }
@@ -119,12 +105,8 @@ except botocore.exceptions.ClientError as error:
 
 // rule: 2.2/throttling
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs boto3"]
 async fn a_client_that_tries_again_gets_through_the_token_buckets() -> Result<()> {
-    if !has_boto3() {
-        drydock_tests::skipped("boto3 isn't installed");
-        return Ok(());
-    }
     let options = Options { controllers: 1, instances: 0, aws_throttling: true, ..Options::default() };
     let cluster = Cluster::start(options).await?;
     let script = cluster.folder().join("patience.py");

@@ -123,8 +123,8 @@ async fn a_simulated_daemon_starts_first_and_is_updated() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs docker"]
 async fn a_daemon_on_docker_is_rolled_back_and_updated() -> Result<()> {
-    let Some(_engine) = engine()? else { return Ok(()) };
+    let _engine = engine()?;
     a_daemon_is_deployed("docker").await
 }

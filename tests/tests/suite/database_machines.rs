@@ -122,14 +122,11 @@ impl Site {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs docker, dockerd, engines"]
 async fn a_snapshot_survives_its_machine_and_the_loss_of_all_disks() -> Result<()> {
-    let Some(image) = engines::image() else { return Ok(()) };
+    let image = engines::image()?;
     let _stage = Stage::take().await?;
-    let Some(machines) = Machines::start().await? else {
-        drydock_tests::skipped("it needs root");
-        return Ok(());
-    };
+    let machines = Machines::start().await?;
     let saved_image = tempfile::NamedTempFile::new_in(stage::scratch())?;
     Run::of(Command::new("docker").args(["save", &image, "--output"]).arg(saved_image.path()))?.ok()?;
     let site = Site { machines, image };

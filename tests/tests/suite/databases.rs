@@ -5,7 +5,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
-use drydock_tests::aws_clients::Stack;
+use drydock_tests::aws_clients::{Stack, Tool};
 use drydock_tests::aws_port::{call_in, call_query};
 use drydock_tests::cluster::{Cluster, Options};
 use drydock_tests::ecs_client::Ecs;
@@ -15,7 +15,7 @@ use drydock_tests::stage::{self, Stage};
 use drydock_tests::{releases, wait, workspace};
 use serde_json::{Value, json};
 
-use crate::stacks::{Up, copy, terraform};
+use crate::stacks::{Up, copy};
 
 const WAIT: Duration = Duration::from_secs(180);
 /// It has every character that SQL or a shell treats specially.
@@ -124,8 +124,8 @@ fn cleaning_up_keeps_the_databases_of_a_replaced_agent() -> Result<()> {
 struct Client(String);
 
 impl Client {
-    async fn start() -> Result<Option<(Cluster, Self)>> {
-        let Some(image) = engines::image() else { return Ok(None) };
+    async fn start() -> Result<(Cluster, Self)> {
+        let image = engines::image()?;
         let cluster = engines::cluster(&image, Options { controllers: 1, ..Options::default() }).await?;
         let ecs = Ecs { apis: cluster.apis()? };
         let container = json!({ "name": "main", "image": image, "command": ["sleep", "infinity"], "memory": 256, "stopTimeout": 2 });
@@ -137,7 +137,7 @@ impl Client {
         let running =
             async || ecs.tasks(&arns).await?.pop().filter(|task| task.last_status() == "RUNNING").context("not yet");
         let task = wait::until("the client runs", WAIT, running).await?.0;
-        Ok(Some((cluster, Self(task.containers[0].runtime_id().to_owned()))))
+        Ok((cluster, Self(task.containers[0].runtime_id().to_owned())))
     }
 
     fn run(&self, script: &str, arguments: &[&str]) -> Result<String> {
@@ -169,7 +169,7 @@ const MYSQL_PARAMETERS: &[(&str, &str)] =
 
 /// `script` runs a client with a host, a password and a statement.
 async fn keeps_its_data(engine: &str, script: &str, parameters: &[(&str, &str)]) -> Result<()> {
-    let Some((mut cluster, client)) = Client::start().await? else { return Ok(()) };
+    let (mut cluster, client) = Client::start().await?;
     create_with_parameters(&cluster, engine, parameters)?;
     client.trust(&cluster)?;
     let shop = host(&cluster, "shop").await?;
@@ -227,36 +227,31 @@ async fn keeps_its_data(engine: &str, script: &str, parameters: &[(&str, &str)])
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs docker, engines"]
 async fn postgres_keeps_its_data() -> Result<()> {
     let options = "user=app dbname=shop sslmode=verify-full sslrootcert=/ca.pem connect_timeout=20";
     keeps_its_data("postgres", &format!(r#"PGPASSWORD=$2 psql -At "host=$1 {options}" -c "$3""#), &[]).await
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs docker, engines"]
 async fn mariadb_keeps_its_data() -> Result<()> {
     let options = "-uapp --ssl-ca=/ca.pem --ssl-verify-server-cert --connect-timeout=20";
     keeps_its_data("mariadb", &format!(r#"mariadb -N -h "$1" -p"$2" {options} -e "$3" shop"#), MYSQL_PARAMETERS).await
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs docker, engines"]
 async fn mysql_keeps_its_data() -> Result<()> {
-    let Some(image) = engines::image() else { return Ok(()) };
-    if Run::of(Command::new("docker").args(["image", "inspect", &format!("{image}-mysql")]))?.code != 0 {
-        drydock_tests::skipped("the image of MySQL needs micromamba");
-        return Ok(());
-    }
     let client =
         "/opt/conda/bin/mysql --no-defaults -uapp --ssl-ca=/ca.pem --ssl-mode=VERIFY_IDENTITY --connect-timeout=20";
     keeps_its_data("mysql", &format!(r#"{client} -N -h "$1" -p"$2" -e "$3" shop"#), MYSQL_PARAMETERS).await
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs docker, engines"]
 async fn postgres_starts_with_the_parameters_of_rds_and_obeys_them() -> Result<()> {
-    let Some((cluster, client)) = Client::start().await? else { return Ok(()) };
+    let (cluster, client) = Client::start().await?;
     let parameters = [
         ("shared_preload_libraries", "pg_cron,pg_stat_statements,%20pgaudit"),
         ("session_preload_libraries", "pg_hint_plan"),
@@ -280,10 +275,10 @@ async fn postgres_starts_with_the_parameters_of_rds_and_obeys_them() -> Result<(
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs docker, engines, releases"]
 async fn the_files_that_a_release_stranded_are_adopted_and_replicated_in_a_closed_cluster() -> Result<()> {
-    let release = releases::all()?.into_iter().find(|release| release.name == "dccfcb3");
-    let Some((image, release)) = engines::image().zip(release) else { return Ok(()) };
+    let release = releases::named("dccfcb3")?;
+    let image = engines::image()?;
     let folder = tempfile::tempdir()?;
     let options = Options { controllers: 1, program: release.unpack(folder.path())?, ..Options::default() };
     let mut cluster = engines::cluster(&image, options).await?;
@@ -322,9 +317,9 @@ async fn the_files_that_a_release_stranded_are_adopted_and_replicated_in_a_close
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs docker, engines"]
 async fn caches_answer_with_tokens_in_cluster_mode_and_as_memcached() -> Result<()> {
-    let Some((cluster, client)) = Client::start().await? else { return Ok(()) };
+    let (cluster, client) = Client::start().await?;
     let fields =
         "ReplicationGroupDescription=x NumNodeGroups=2 TransitEncryptionEnabled=true AuthToken=0123456789abcdef";
     call(&cluster, &format!("CreateReplicationGroup ReplicationGroupId=pages {fields}"))?;
@@ -344,9 +339,10 @@ async fn caches_answer_with_tokens_in_cluster_mode_and_as_memcached() -> Result<
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs aws, curl, docker, engines, terraform"]
 async fn an_order_of_the_shop_reaches_the_database_and_survives_a_restart() -> Result<()> {
-    let Some((image, tool)) = engines::image().zip(terraform()) else { return Ok(()) };
+    let image = engines::image()?;
+    let tool = Tool::terraform()?;
     let _stage = Stage::share(true).await?;
     let folder = tempfile::TempDir::with_prefix_in("shop-", stage::scratch())?;
     let images = ["postgres", "redis"].map(|engine| format!("--engine-image={engine}={image}"));
@@ -416,9 +412,9 @@ async fn the_dashboard_names_faults(up: &Up, home: &std::path::Path) -> Result<(
 const PSQL_WITH_MODE: &str = r#"PGPASSWORD=$2 psql "host=$1 user=app dbname=shop sslmode=$3" -Atc "$4" 2>&1 || true"#;
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs docker, engines"]
 async fn a_check_names_what_rds_would_have_refused() -> Result<()> {
-    let Some((cluster, client)) = Client::start().await? else { return Ok(()) };
+    let (cluster, client) = Client::start().await?;
     create(&cluster, "postgres")?;
     let shop = host(&cluster, "shop").await?;
     let run = |mode, statement| client.run(PSQL_WITH_MODE, &[&shop, PASSWORD, mode, statement]);
@@ -432,9 +428,9 @@ async fn a_check_names_what_rds_would_have_refused() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs docker, engines"]
 async fn like_aws_gives_databases_and_their_copies_the_restrictions_of_rds() -> Result<()> {
-    let Some((mut cluster, client)) = Client::start().await? else { return Ok(()) };
+    let (mut cluster, client) = Client::start().await?;
     cluster.controllers[0].stop().await?;
     // `configure` replaces the whole section, which also names the engines' images.
     let mut config: Value = serde_json::from_slice(&std::fs::read(&cluster.controllers[0].config)?)?;

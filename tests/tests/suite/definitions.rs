@@ -20,9 +20,8 @@ const SUBNETS: [&str; 2] = ["subnet-1", "subnet-2"];
 /// The parameter that all secrets are.
 const SECRET: &str = "made-up";
 
-// rule: 2.2/register-returns-whole, 2.4/requires-attributes
-#[tokio::test(flavor = "multi_thread")]
-async fn each_that_registers_runs() -> Result<()> {
+/// A cluster with room for any task, and with the parameter [`SECRET`].
+async fn start() -> Result<(Cluster, Ecs)> {
     let capacity = (65_536, 262_144);
     let options = Options { controllers: 1, instances: 2, capacity, gpus: 8, windows: true, ..Options::default() };
     let cluster = Cluster::start(options).await?;
@@ -31,20 +30,33 @@ async fn each_that_registers_runs() -> Result<()> {
     std::fs::write(&value, "s3cret")?;
     let put = cluster.command(&["parameter", "put", SECRET, "--file", &value.to_string_lossy()])?;
     ensure!(put.code == 0, "{}{}", put.stdout, put.stderr);
+    Ok((cluster, ecs))
+}
+
+// rule: 2.2/register-returns-whole, 2.4/requires-attributes
+#[tokio::test(flavor = "multi_thread")]
+async fn each_that_registers_runs() -> Result<()> {
+    let (cluster, ecs) = start().await?;
     let fixtures = run_all(&ecs, &workspace::root().join(FIXTURES)).await?;
     let refused: BTreeSet<&str> =
         fixtures.iter().filter(|(_, became)| became != "RUNNING").map(|(name, _)| name.as_str()).collect();
     let expected = BTreeSet::from(["skeleton.json", "templated.json", "text-for-number.json"]);
     assert_eq!(refused, expected, "{fixtures:#?}");
-    if let Some(folder) = std::env::var_os("DRYDOCK_TEST_DEFINITIONS") {
-        let found = run_all(&ecs, Path::new(&folder)).await?;
-        println!("{found:#?}");
-        if let Some(outcomes) = std::env::var_os("DRYDOCK_TEST_OUTCOMES") {
-            let outcomes = std::fs::read_to_string(outcomes)?;
-            let registers = outcomes.lines().filter_map(|line| line.split_once(": registered")).map(|(name, _)| name);
-            let ran = found.iter().filter(|(_, became)| became == "RUNNING").map(|(name, _)| name.as_str());
-            assert_eq!(ran.collect::<Vec<_>>(), registers.collect::<Vec<_>>());
-        }
+    cluster.finish().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs definitions"]
+async fn each_of_a_folder_that_registers_runs() -> Result<()> {
+    let folder = drydock_tests::provided("DRYDOCK_TEST_DEFINITIONS")?;
+    let (cluster, ecs) = start().await?;
+    let found = run_all(&ecs, Path::new(&folder)).await?;
+    println!("{found:#?}");
+    if let Some(outcomes) = std::env::var_os("DRYDOCK_TEST_OUTCOMES") {
+        let outcomes = std::fs::read_to_string(outcomes)?;
+        let registers = outcomes.lines().filter_map(|line| line.split_once(": registered")).map(|(name, _)| name);
+        let ran = found.iter().filter(|(_, became)| became == "RUNNING").map(|(name, _)| name.as_str());
+        assert_eq!(ran.collect::<Vec<_>>(), registers.collect::<Vec<_>>());
     }
     cluster.finish().await
 }

@@ -1,5 +1,4 @@
-//! Tasks find each other on Docker, with an agent that has no capabilities, like one of a user who is only in the group `docker`. Without
-//! an engine, or without the programs `docker` and `setpriv`, these tests say so and pass.
+//! Tasks find each other on Docker, with an agent that has no capabilities, like one of a user who is only in the group `docker`.
 
 use std::os::unix::fs::PermissionsExt as _;
 use std::process::Command;
@@ -31,12 +30,8 @@ pub(crate) struct Shop {
 }
 
 impl Shop {
-    pub(crate) async fn start(number: u32) -> Result<Option<Self>> {
-        let Some(engine) = containers::engine()? else { return Ok(None) };
-        if ["docker", "setpriv"].iter().any(|program| Command::new(program).arg("--version").output().is_err()) {
-            drydock_tests::skipped("the programs docker and setpriv are needed");
-            return Ok(None);
-        }
+    pub(crate) async fn start(number: u32) -> Result<Self> {
+        let engine = containers::engine()?;
         let agent = json!({ "stop_tasks_on_exit": true });
         let options = Options { controllers: 1, instances: 1, runtime: "docker", agent, ..Options::default() };
         let mut cluster = Cluster::prepare(options).await?;
@@ -73,7 +68,7 @@ impl Shop {
         let operation =
             shop.cloud_map("CreatePrivateDnsNamespace", &json!({ "Name": "shop.internal", "Vpc": "vpc-1" }))?;
         shop.namespace = shop.cloud_map("GetOperation", &operation)?["Operation"]["Targets"]["NAMESPACE"].take();
-        Ok(Some(shop))
+        Ok(shop)
     }
 
     fn cloud_map(&self, operation: &str, request: &Value) -> Result<Value> {
@@ -150,8 +145,9 @@ impl Shop {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs docker"]
 async fn names_resolve_from_the_first_moment_and_while_the_agent_and_the_controllers_are_away() -> Result<()> {
-    let Some(mut shop) = Shop::start(0).await? else { return Ok(()) };
+    let mut shop = Shop::start(0).await?;
     let registries = json!({ "serviceRegistries": [{ "registryArn": shop.registry("api", "A")? }] });
     let api = shop.service("api", SERVE, Some("sg-api"), registries).await?;
     let address = api.containers[0].network_interfaces[0].private_ipv4_address();
@@ -193,9 +189,9 @@ async fn names_resolve_from_the_first_moment_and_while_the_agent_and_the_control
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs docker"]
 async fn tasks_reach_load_balancers_and_tasks_in_bridge_mode() -> Result<()> {
-    let Some(shop) = Shop::start(1).await? else { return Ok(()) };
+    let shop = Shop::start(1).await?;
     let edge = balancer::start_edge(&shop.cluster)?;
     let balancer = Balancer::make(&shop.ecs.apis, 0).await?;
     shop.service("api", SERVE, Some("sg-api"), json!({ "loadBalancers": [balancer.of_service("main", 80, false)] }))
@@ -218,9 +214,9 @@ async fn tasks_reach_load_balancers_and_tasks_in_bridge_mode() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs docker"]
 async fn service_connect_loses_no_request_to_a_deployment_or_a_killed_task() -> Result<()> {
-    let Some(mut shop) = Shop::start(2).await? else { return Ok(()) };
+    let mut shop = Shop::start(2).await?;
     let connect = |offers: Value| json!({ "serviceConnectConfiguration": { "enabled": true, "namespace": "shop.internal", "services": offers } });
     let offer = |name: &str, ingress: Option<u16>| {
         let (aliases, timeout) =

@@ -149,11 +149,6 @@ async fn run_page(page: &str) -> Result<()> {
         if NOT_RUN.iter().any(|(beginning, _)| line.starts_with(beginning)) {
             continue;
         }
-        let program = line.split(' ').next().unwrap_or_default();
-        if ["aws", "curl"].contains(&program) && !crate::is_installed(program) {
-            drydock_tests::skipped(&format!("{page}: $ {line}: {program} isn't installed"));
-            continue;
-        }
         println!("{page}: $ {line}");
         shell.run(&line).await.with_context(|| format!("{page}: $ {line}"))?;
     }
@@ -180,23 +175,20 @@ async fn run_pages(pages: &[&str]) -> Result<()> {
 }
 
 #[tokio::test]
+#[ignore = "needs aws, curl"]
 async fn every_command_of_the_readme_works() -> Result<()> {
     run_pages(&["README.md"]).await
 }
 
 #[tokio::test]
-#[ignore = "full"]
+#[ignore = "full; needs aws, curl"]
 async fn every_command_of_the_other_pages_works() -> Result<()> {
     run_pages(&PAGES_RUN.into_iter().filter(|page| *page != "README.md").collect::<Vec<_>>()).await
 }
 
 #[tokio::test]
-#[ignore = "full"]
+#[ignore = "full; needs aws"]
 async fn the_snippets_that_open_the_pages_would_work_on_aws() -> Result<()> {
-    if !crate::is_installed("aws") {
-        drydock_tests::skipped("aws isn't installed");
-        return Ok(());
-    }
     let _stage = Stage::take().await?;
     let mut shell = Shell::new()?;
     shell.run("drydock up --controllers 1 --fast --example web").await?;

@@ -37,8 +37,9 @@ async fn run(ecs: &Ecs, family: &str, containers: &[Value]) -> Result<String> {
 
 // rule: 2.6/environment-files-fetched, 2.1/reason-resource-initialization, 2.6/firelens-router
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs docker"]
 async fn containers_get_their_environment_and_write_where_they_are_told() -> Result<()> {
-    let Some(engine) = engine()? else { return Ok(()) };
+    let engine = engine()?;
     let s3 = tempfile::TempDir::new_in(stage::scratch())?;
     std::fs::create_dir(s3.path().join("bucket"))?;
     std::fs::write(s3.path().join("bucket/a.env"), "ONE=file a\nTWO=file a\nEMPTY=\n")?;

@@ -43,12 +43,9 @@ fn repeat(command: &str) -> String {
 }
 
 impl Site {
-    /// `network` is the first half of the VPC's addresses. Returns `None` without Docker.
-    async fn start(network: &str, controllers: &str) -> Result<Option<Self>> {
-        let Ok(engine) = Engine::reach() else {
-            drydock_tests::skipped("no Docker engine is reachable");
-            return Ok(None);
-        };
+    /// `network` is the first half of the VPC's addresses.
+    async fn start(network: &str, controllers: &str) -> Result<Self> {
+        let engine = Engine::reach()?;
         let stage = Stage::share(true).await?;
         engine.need_image()?;
         let folder = TempDir::with_prefix_in("evidence-", stage::scratch())?;
@@ -80,7 +77,7 @@ impl Site {
             json!({ "GroupDescription": "open", "VpcId": vpc, "SecurityGroupIngress": rules }),
         );
         site.add("Names", "ServiceDiscovery::PrivateDnsNamespace", json!({ "Name": "shop.test", "Vpc": vpc }));
-        Ok(Some(site))
+        Ok(site)
     }
 
     fn add(&mut self, name: &str, kind: &str, properties: Value) {
@@ -220,8 +217,9 @@ impl Site {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs docker"]
 async fn dropped_packets_are_a_failure_until_the_rule_is_added() -> Result<()> {
-    let Some(mut site) = Site::start("10.171", "1").await? else { return Ok(()) };
+    let mut site = Site::start("10.171", "1").await?;
     let result = add_the_missing_rule(&mut site).await;
     result.and(site.stop().await)
 }
@@ -308,9 +306,9 @@ fn add_containers(site: &mut Site) -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs docker"]
 async fn each_mistake_is_named_and_outlives_the_leader() -> Result<()> {
-    let Some(mut site) = Site::start("10.172", "3").await? else { return Ok(()) };
+    let mut site = Site::start("10.172", "3").await?;
     let result = make_every_mistake(&mut site).await;
     result.and(site.stop().await)
 }

@@ -122,8 +122,9 @@ async fn a_pretended_container_takes_commands_through_any_controller() -> Result
 
 // rule: 2.5/exec-sessions
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs docker"]
 async fn a_shell_in_a_container() -> Result<()> {
-    let Some(engine) = engine()? else { return Ok(()) };
+    let engine = engine()?;
     let cluster =
         Cluster::start(Options { controllers: 1, instances: 1, runtime: "docker", ..Options::default() }).await?;
     let ecs = Ecs { apis: cluster.apis()? };

@@ -45,11 +45,7 @@ async fn answers(url: &str, expected: &str) -> Result<()> {
 
 /// Runs a test, which gets the URL of the page of a service that answers.
 async fn with_service(test: impl AsyncFnOnce(&Up, &str) -> Result<()>) -> Result<()> {
-    let Some(_engine) = engine()? else { return Ok(()) };
-    if !crate::is_installed("curl") {
-        drydock_tests::skipped("curl isn't installed");
-        return Ok(());
-    }
+    let _engine = engine()?;
     let _stage = Stage::share(true).await?;
     let folder = TempDir::with_prefix_in("express-", stage::scratch())?;
     let flags = ["--like-aws", "--end-drains-early", "--runtime", "docker", "--controllers", "1", "--instances", "1"];
@@ -67,6 +63,7 @@ async fn with_service(test: impl AsyncFnOnce(&Up, &str) -> Result<()>) -> Result
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs curl, docker"]
 async fn an_express_service_answers_at_its_urls_until_it_is_deleted() -> Result<()> {
     with_service(async |up, url| {
         let service = describe(up)?;
@@ -104,7 +101,7 @@ async fn an_express_service_answers_at_its_urls_until_it_is_deleted() -> Result<
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs curl, docker"]
 async fn a_good_update_is_deployed_and_error_responses_roll_a_bad_one_back() -> Result<()> {
     with_service(async |up, url| {
         for (page, bake_minutes, expected) in [(Some("two"), 3, "SUCCESSFUL"), (None, 60, "ROLLBACK_SUCCESSFUL")] {
@@ -129,7 +126,7 @@ async fn a_good_update_is_deployed_and_error_responses_roll_a_bad_one_back() -> 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs curl, docker"]
 async fn a_gateway_sends_each_host_name_to_its_own_service() -> Result<()> {
     with_service(async |up, express_url| {
         up.drydock(&["gateway", "create", "front"])?;

@@ -74,12 +74,9 @@ pub(super) fn ensure_none_except(drydock: &mut Command, is_expected: impl Fn(&Fa
 }
 
 #[tokio::test]
-#[ignore = "full"]
+#[ignore = "full; needs cdk"]
 async fn of_the_cdks_patterns_only_the_network_load_balancer_fails() -> Result<()> {
-    let Some(python) = std::env::var("DRYDOCK_TEST_CDK").ok().filter(|_| crate::is_installed("node")) else {
-        drydock_tests::skipped("it needs Node.js, and a Python with the CDK in DRYDOCK_TEST_CDK");
-        return Ok(());
-    };
+    let python = drydock_tests::provided("DRYDOCK_TEST_CDK")?;
     let _stage = Stage::share(false).await?;
     let folder = TempDir::with_prefix_in("patterns-", stage::scratch())?;
     let assembly = folder.path().join("cdk.out").display().to_string();

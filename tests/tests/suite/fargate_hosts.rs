@@ -20,9 +20,9 @@ async fn the_largest_tasks_start_when_simulated() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs docker"]
 async fn the_largest_tasks_start_on_docker() -> Result<()> {
-    let Some(_engine) = crate::containers::engine()? else { return Ok(()) };
+    let _engine = crate::containers::engine()?;
     run_largest_tasks("docker").await
 }
 

@@ -1,5 +1,5 @@
 //! An agent whose disk is full: what runs there goes on, new tasks go elsewhere, and come back once there is room. Its data folder is a
-//! small file system of its own; where the test may mount none, it says so and passes. The same for a controller.
+//! small file system of its own. The same for a controller.
 
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
@@ -20,12 +20,12 @@ const MIB: usize = 32;
 pub(crate) struct Mounted(PathBuf);
 
 impl Mounted {
-    /// `None` where this user may mount none.
-    pub(crate) fn at(folder: &Path, mib: usize) -> Result<Option<Self>> {
+    pub(crate) fn at(folder: &Path, mib: usize) -> Result<Self> {
         std::fs::create_dir_all(folder)?;
         let size = format!("size={mib}m");
         let ran = Command::new("mount").args(["-t", "tmpfs", "-o", &size, "drydock-tests"]).arg(folder).output();
-        Ok(ran.is_ok_and(|ran| ran.status.success()).then(|| Self(folder.to_owned())))
+        anyhow::ensure!(ran?.status.success(), "a small file system needs the right to mount one");
+        Ok(Self(folder.to_owned()))
     }
 
     /// Takes all room that is left.
@@ -47,12 +47,10 @@ impl Drop for Mounted {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs root"]
 async fn no_new_tasks_come_to_a_full_disk_and_those_there_go_on() -> Result<()> {
     let mut cluster = Cluster::prepare(Options { controllers: 1, instances: 2, ..Options::default() }).await?;
-    let Some(disk) = Mounted::at(&cluster.agents[0].data_dir, MIB)? else {
-        drydock_tests::skipped("a small file system needs the right to mount one");
-        return Ok(());
-    };
+    let disk = Mounted::at(&cluster.agents[0].data_dir, MIB)?;
     cluster.begin().await?;
     let ecs = Ecs { apis: cluster.apis()? };
     ecs.register(&web("web", "nginx:1")).await?;
@@ -94,13 +92,10 @@ async fn no_new_tasks_come_to_a_full_disk_and_those_there_go_on() -> Result<()> 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs root"]
 async fn a_controller_with_a_full_disk_stops_leading_and_lets_clients_retry_their_uploads() -> Result<()> {
     let mut cluster = Cluster::prepare(Options { instances: 0, ..Options::default() }).await?;
-    let Some(disk) = Mounted::at(&cluster.controllers[0].data_dir, 150)? else {
-        drydock_tests::skipped("a small file system needs the right to mount one");
-        return Ok(());
-    };
+    let disk = Mounted::at(&cluster.controllers[0].data_dir, 150)?;
     cluster.begin().await?;
     let name = cluster.controllers[0].name.clone();
     wait::until("it leads", SETTLE_MAX, async || cluster.run(&format!("controller transfer {name}"))).await?;

@@ -9,7 +9,7 @@ use anyhow::{Context as _, Result, ensure};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use drydock_model::zip;
-use drydock_tests::aws_clients::{Stack, client};
+use drydock_tests::aws_clients::{Stack, Tool, client};
 use drydock_tests::aws_port::{self, Answer, call_rest};
 use drydock_tests::balancer::start_edge;
 use drydock_tests::cluster::{Cluster, Member, Options};
@@ -19,7 +19,7 @@ use drydock_tests::process::Run;
 use drydock_tests::{engines, wait, workspace};
 use serde_json::{Value, json};
 
-use crate::stacks::{copy, terraform};
+use crate::stacks::copy;
 
 /// A runtime that responds with the time at which it started, its variable and the event.
 const SHELL_RUNTIME: &str = r#"api=http://$AWS_LAMBDA_RUNTIME_API/2018-06-01/runtime/invocation started=$(date +%s)
@@ -168,9 +168,10 @@ async fn an_api_a_queue_and_a_workflow_invoke_a_function() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs boto3, docker, engines, terraform"]
 async fn the_serverless_example_works_through_all_of_its_callers() -> Result<()> {
-    let Some((image, tool)) = engines::image().zip(terraform()) else { return Ok(()) };
+    let image = engines::image()?;
+    let tool = Tool::terraform()?;
     let cluster = engines::cluster(&image, Options::default()).await?;
     let (home, address) = (cluster.folder().join("stack"), &cluster.controllers[0].aws_address);
     let edge = start_edge(&cluster)?;
@@ -190,9 +191,10 @@ async fn the_serverless_example_works_through_all_of_its_callers() -> Result<()>
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs boto3, docker, engines, terraform"]
 async fn a_python_function_from_terraform_behaves_as_on_aws() -> Result<()> {
-    let Some((image, tool)) = engines::image().zip(terraform()) else { return Ok(()) };
+    let image = engines::image()?;
+    let tool = Tool::terraform()?;
     let cluster = engines::cluster(&image, Options::default()).await?;
     let (home, address) = (cluster.folder().join("stack"), &cluster.controllers[0].aws_address);
     copy(&workspace::root().join("tests/clients/functions"), &home, ("", ""))?;
@@ -236,11 +238,9 @@ async fn a_python_function_from_terraform_behaves_as_on_aws() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs docker"]
 async fn a_warm_image_survives_its_agent_and_the_loss_of_a_majority() -> Result<()> {
-    let Some(engine) = Engine::reach().inspect_err(|why| drydock_tests::skipped(&why.to_string())).ok() else {
-        return Ok(());
-    };
+    let engine = Engine::reach()?;
     engine.need_image()?;
     let mut cluster =
         engines::cluster(docker::IMAGE, Options { docker_host: Some(engine.host()), ..Options::default() }).await?;
@@ -274,11 +274,9 @@ async fn a_warm_image_survives_its_agent_and_the_loss_of_a_majority() -> Result<
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs docker"]
 async fn two_hundred_cold_starts_lose_no_invocation_and_no_log_line() -> Result<()> {
-    let Some(engine) = Engine::reach().inspect_err(|why| drydock_tests::skipped(&why.to_string())).ok() else {
-        return Ok(());
-    };
+    let engine = Engine::reach()?;
     engine.need_image()?;
     let options = Options { controllers: 1, docker_host: Some(engine.host()), ..Options::default() };
     let cluster = engines::cluster(docker::IMAGE, options).await?;

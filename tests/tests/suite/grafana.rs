@@ -16,12 +16,8 @@ use serde_json::{Value, json};
 const WAIT: Duration = Duration::from_secs(240);
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs curl, prometheus"]
 async fn every_panel_has_data() -> Result<()> {
-    if Command::new("prometheus").arg("--version").output().is_err() {
-        drydock_tests::skipped("Prometheus isn't installed");
-        return Ok(());
-    }
     let cluster = Cluster::start(Options { instances: 1, ..Options::default() }).await?;
     let (ecs, aws) = (Ecs { apis: cluster.apis()? }, &cluster.controllers[0].aws_address);
     let (balancer, edge) = (Balancer::make(&ecs.apis, 0).await?, start_edge(&cluster)?);

@@ -33,11 +33,11 @@ fn container(image: &str) -> Result<ContainerSpec> {
 
 /// Characters whose bits give `+` and `/` in base64, at each place that they can have there.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs docker"]
 async fn logins_arrive_whatever_is_in_them() -> Result<()> {
     // The images of all tests share a layer, which must not be removed while another test pulls it.
     let _stage = Stage::share(true).await?;
-    let Some(engine) = engine()? else { return Ok(()) };
+    let engine = engine()?;
     let folder = TempDir::new()?;
     let logins = folder.path().join("config.json");
     let settings = DockerConfig { logins: Some(logins.clone()), ..DockerConfig::default() };
@@ -68,10 +68,10 @@ async fn logins_arrive_whatever_is_in_them() -> Result<()> {
 
 /// An image's tag moves on, and then its registry has trouble.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs docker"]
 async fn the_pull_behaviour_says_when_a_tag_is_looked_up() -> Result<()> {
     let _stage = Stage::share(true).await?;
-    let Some(engine) = engine()? else { return Ok(()) };
+    let engine = engine()?;
     let registry = Registry::start(None)?;
     let now = u64::try_from(std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH)?.as_millis())?;
     for (image_pull_behavior, is_followed, needs_registry) in [
@@ -104,9 +104,9 @@ async fn the_pull_behaviour_says_when_a_tag_is_looked_up() -> Result<()> {
 
 /// With containerd's image store, an image that somebody else has pulled looks like an image that was built on the machine.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs docker"]
 async fn a_tag_that_moved_after_docker_pull_is_pulled_again() -> Result<()> {
-    let Some(engine) = engine()? else { return Ok(()) };
+    let engine = engine()?;
     let registry = Registry::start(None)?;
     let docker = |arguments: &[&str]| Run::of(Command::new("docker").args(arguments))?.ok();
     let pulled = format!("{}/app:latest", registry.address);
@@ -141,8 +141,9 @@ fn running(name: &str, image: &str) -> Value {
 
 // rule: 2.1/reason-cannot-pull, 2.3/version-consistency
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs docker"]
 async fn images_are_pulled_together_with_a_login_and_by_a_deployments_digest() -> Result<()> {
-    let Some(engine) = engine()? else { return Ok(()) };
+    let engine = engine()?;
     let (open, private) = (Registry::start(None)?, Registry::start(Some(LOGIN))?);
     let options = Options { controllers: 1, instances: 1, runtime: "docker", ..Options::default() };
     let cluster = Cluster::start(options).await?;

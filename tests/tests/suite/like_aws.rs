@@ -150,12 +150,9 @@ fn build_image(folder: &Path) -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs docker"]
 async fn only_the_setting_gives_containers_the_restrictions_of_fargate() -> Result<()> {
-    let Ok(engine) = docker::Engine::reach() else {
-        drydock_tests::skipped("no Docker engine is reachable");
-        return Ok(());
-    };
+    let engine = docker::Engine::reach()?;
     engine.need_image()?;
     build_image(tempfile::tempdir()?.path())?;
     let script = "echo ${HOSTNAME%%-*} $(stat -c %u:%a /declared /plain) $(httpd -p 80 2>&1 >/dev/null && echo bound)";

@@ -52,14 +52,10 @@ async fn whoever_makes_a_listener_at_a_taken_port_is_told_where_it_answers() -> 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs open-files"]
 async fn of_ten_thousand_clients_those_above_the_limit_are_refused_within_bounded_memory() -> Result<()> {
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
     let wanted = u64::try_from(FILES)?;
-    if maximum.is_some_and(|hard| hard < wanted) {
-        drydock_tests::skipped("too few files may be open");
-        return Ok(());
-    }
     setrlimit(Resource::Nofile, Rlimit { current: current.map(|soft| soft.max(wanted)), maximum })?;
     let cluster = Cluster::start(Options { controllers: 1, instances: 0, ..Options::default() }).await?;
     let balancer = Balancer::make(&cluster.apis()?, 0).await?;
@@ -90,14 +86,11 @@ async fn of_ten_thousand_clients_those_above_the_limit_are_refused_within_bounde
 
 /// An edge that has only one processor uses a different scheduler.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs taskset"]
 async fn an_edge_on_one_processor_responds_and_stops() -> Result<()> {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     let allowed = status.lines().find_map(|line| line.strip_prefix("Cpus_allowed_list:"));
-    let Some(processor) = allowed.and_then(|list| list.trim().split(['-', ',']).next()) else {
-        drydock_tests::skipped("only Linux pins a process to a processor");
-        return Ok(());
-    };
+    let processor = allowed.and_then(|list| list.trim().split(['-', ',']).next()).expect("a list of processors");
     let cluster = Cluster::start(Options { controllers: 1, instances: 0, ..Options::default() }).await?;
     let balancer = Balancer::make(&cluster.apis()?, 0).await?;
     let mut command = Command::new("taskset");

@@ -106,11 +106,9 @@ fn create_function(address: &str, name: &str, group: &str) -> Result<Value> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs docker"]
 async fn a_function_that_is_subscribed_to_its_own_group_is_stopped() -> Result<()> {
-    let Some(engine) = Engine::reach().inspect_err(|why| drydock_tests::skipped(&why.to_string())).ok() else {
-        return Ok(());
-    };
+    let engine = Engine::reach()?;
     engine.need_image()?;
     let options = Options { controllers: 1, docker_host: Some(engine.host()), ..Options::default() };
     let cluster = engines::cluster(docker::IMAGE, options).await?;

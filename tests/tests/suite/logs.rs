@@ -48,8 +48,8 @@ fn messages(address: &str, stream: &str, limit: u32) -> Result<Vec<String>> {
     }
 }
 
-fn aws(address: &str, arguments: &[&str]) -> Command {
-    let mut command = Command::new("aws");
+fn aws(program: &str, address: &str, arguments: &[&str]) -> Command {
+    let mut command = Command::new(program);
     command.env_clear().env("PATH", std::env::var_os("PATH").unwrap_or_default()).env("HOME", "/nonexistent");
     command.env("AWS_ENDPOINT_URL", format!("http://{address}")).env("AWS_DEFAULT_REGION", "us-east-1");
     command.env("AWS_ACCESS_KEY_ID", "any").env("AWS_SECRET_ACCESS_KEY", "any").env("AWS_PAGER", "");
@@ -68,7 +68,7 @@ fn numbered(messages: &[String]) -> Result<usize> {
 
 // rule: 2.6/awslogs-delivery
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs aws, aws2, boto3"]
 async fn simulated_containers_are_in_cloudwatch_logs() -> Result<()> {
     let mut cluster = Cluster::start(Options { controllers: 3, instances: 2, ..Options::default() }).await?;
     let ecs = Ecs { apis: cluster.apis()? };
@@ -132,14 +132,9 @@ async fn simulated_containers_are_in_cloudwatch_logs() -> Result<()> {
     }
     assert_eq!(seen.len(), 45);
 
-    let there = Command::new("python3").args(["-c", "import boto3"]).output();
-    if there.is_ok_and(|ran| ran.status.success()) {
-        let script = workspace::root().join("tests/clients/logs.py");
-        let ran = Run::of(Command::new("python3").arg(script).arg(format!("http://{address}")).arg(GROUP))?;
-        ensure!(ran.ok()?.contains("fine"), "boto3");
-    } else {
-        drydock_tests::skipped("boto3 isn't installed");
-    }
+    let script = workspace::root().join("tests/clients/logs.py");
+    let ran = Run::of(Command::new("python3").arg(script).arg(format!("http://{address}")).arg(GROUP))?;
+    ensure!(ran.ok()?.contains("fine"), "boto3");
     puts_events(&address)?;
     tails(&cluster, &address).await?;
     cluster.finish().await
@@ -220,14 +215,13 @@ fn puts_events(address: &str) -> Result<()> {
     Ok(())
 }
 
-/// `aws logs tail --follow` shows what comes, where AWS's command is of version 2.
+/// `aws logs tail --follow` shows what comes. Only version 2 of the AWS CLI has it.
 async fn tails(cluster: &Cluster, address: &str) -> Result<()> {
-    let version = Command::new("aws").arg("--version").output();
-    if !version.is_ok_and(|output| String::from_utf8_lossy(&output.stdout).starts_with("aws-cli/2")) {
-        drydock_tests::skipped("`aws logs tail` is in AWS's command of version 2");
-        return Ok(());
-    }
-    let command = aws(address, &["logs", "tail", GROUP, "--follow", "--since", "1s", "--format", "short"]);
+    let command = aws(
+        &drydock_tests::provided("DRYDOCK_TEST_AWS2")?,
+        address,
+        &["logs", "tail", GROUP, "--follow", "--since", "1s", "--format", "short"],
+    );
     let follower = Process::start("tail", command, &cluster.folder().join("tail.log"))?;
     wait::holds("aws logs tail --follow goes on", SETTLE_MAX, async || {
         let lines = follower.output().lines().filter(|line| line.contains("main: line")).count();
@@ -241,14 +235,9 @@ async fn tails(cluster: &Cluster, address: &str) -> Result<()> {
 
 // rule: 2.6/awslogs-delivery
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs aws, docker"]
 async fn lines_of_real_containers_outlive_their_agent_and_themselves() -> Result<()> {
-    let engine = match Engine::reach() {
-        Ok(engine) => engine,
-        Err(error) => {
-            drydock_tests::skipped(&format!("no Docker engine is reachable ({error:#})"));
-            return Ok(());
-        }
-    };
+    let engine = Engine::reach()?;
     engine.need_image()?;
     let options = Options { controllers: 1, instances: 1, runtime: "docker", ..Options::default() };
     let mut cluster = Cluster::start(options).await?;
@@ -295,25 +284,18 @@ async fn lines_of_real_containers_outlive_their_agent_and_themselves() -> Result
         whole(&ran.stdout.lines().map(str::to_owned).collect::<Vec<_>>())
     })
     .await?;
-    if crate::is_installed("aws") {
-        let run = Run::of(&mut aws(&address, &["logs", "describe-log-groups", "--query", "logGroups[].logGroupName"]))?;
-        ensure!(run.ok()?.contains(GROUP), "aws logs describe-log-groups");
-    }
+    let run =
+        Run::of(&mut aws("aws", &address, &["logs", "describe-log-groups", "--query", "logGroups[].logGroupName"]))?;
+    ensure!(run.ok()?.contains(GROUP), "aws logs describe-log-groups");
     cluster.finish().await
 }
 
 /// The log router is played by the test, which listens where the router's socket would be.
 // rule: 2.6/firelens-router
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs docker"]
 async fn a_log_router_hears_what_the_others_write() -> Result<()> {
-    let engine = match Engine::reach() {
-        Ok(engine) => engine,
-        Err(error) => {
-            drydock_tests::skipped(&format!("no Docker engine is reachable ({error:#})"));
-            return Ok(());
-        }
-    };
+    let engine = Engine::reach()?;
     engine.need_image()?;
     let options = Options { controllers: 1, instances: 1, runtime: "docker", ..Options::default() };
     let cluster = Cluster::start(options).await?;

@@ -72,8 +72,8 @@ async fn simulated_instances_come_and_go_with_their_tasks() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs docker"]
 async fn instances_on_docker_come_and_go_with_their_tasks() -> Result<()> {
-    let Some(_engine) = engine()? else { return Ok(()) };
+    let _engine = engine()?;
     instances_follow_a_service("docker").await
 }

@@ -1,7 +1,6 @@
 //! Queues and topics on real controllers: boto3, long polls, and FIFO order while leaders are killed.
 
 use std::collections::BTreeMap;
-use std::process::Command;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
@@ -19,11 +18,8 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::task::JoinSet;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs boto3"]
 async fn boto3_sends_receives_and_publishes() -> Result<()> {
-    if !Command::new("python3").args(["-c", "import boto3"]).output().is_ok_and(|output| output.status.success()) {
-        drydock_tests::skipped("boto3 isn't installed");
-        return Ok(());
-    }
     let mut cluster = Cluster::start(Options { instances: 0, ..Options::default() }).await?;
     let (leader, mut command) = (cluster.leader().await?, client("python3", cluster.folder()));
     command.arg(workspace::root().join("tests/clients/messaging.py"));
@@ -169,7 +165,7 @@ async fn no_message_is_lost_or_reordered_while_twenty_leaders_are_killed() -> Re
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs releases"]
 async fn a_send_that_an_older_leader_lacks_asks_for_the_upgrade() -> Result<()> {
     for release in drydock_tests::releases::all()? {
         let folder = tempfile::tempdir()?;

@@ -1,6 +1,6 @@
 //! Networks of tasks, where a Docker engine is reachable and its containers' networks may be entered: the tasks of a service have
 //! addresses of their subnets, and who reaches their ports is what `drydock names put` says, while they run and while their
-//! agent is away. Else these tests say so and pass.
+//! agent is away.
 
 use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
@@ -8,7 +8,7 @@ use std::time::Duration;
 use anyhow::{Context as _, Result, ensure};
 use drydock_proto::ecs;
 use drydock_tests::cluster::{Cluster, Options};
-use drydock_tests::docker::{self, Engine, IMAGE};
+use drydock_tests::docker::{Engine, IMAGE};
 use drydock_tests::ecs_client::{Ecs, SETTLE_MAX};
 use drydock_tests::wait;
 use serde_json::json;
@@ -61,19 +61,10 @@ fn run(definition: &str, group: &str) -> ecs::RunTaskRequest {
 
 // rule: 2.5/security-groups, 2.5/own-address
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs docker, root"]
 async fn tasks_have_addresses_and_are_reached_as_their_security_groups_say() -> Result<()> {
-    let engine = match Engine::reach() {
-        Ok(engine) => engine,
-        Err(error) => {
-            drydock_tests::skipped(&format!("no Docker engine is reachable ({error:#})"));
-            return Ok(());
-        }
-    };
+    let engine = Engine::reach()?;
     engine.need_image()?;
-    if !docker::may_enter_networks()? {
-        drydock_tests::skipped("containers' networks may not be entered from here");
-        return Ok(());
-    }
     let options = Options { controllers: 1, instances: 2, runtime: "docker", ..Options::default() };
     let mut cluster = Cluster::start(options).await?;
     let ecs = Ecs { apis: cluster.apis()? };

@@ -1,6 +1,5 @@
 //! docs/operations/clusters.md as a new operator follows it: every file that it shows is written and every command run as it stands, from the
-//! first section to the last, on machines that are network namespaces with folders of their own. Where the test may make none, it
-//! says so and passes.
+//! first section to the last, on machines that are network namespaces with folders of their own.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -104,8 +103,7 @@ pub(crate) struct Machines {
 }
 
 impl Machines {
-    /// `None` where this user may make none.
-    pub(crate) async fn start() -> Result<Option<Self>> {
+    pub(crate) async fn start() -> Result<Self> {
         let folder = TempDir::with_prefix_in("machines-", stage::scratch())?;
         for (name, text) in SCRIPTS {
             std::fs::write(folder.path().join(name), text)?;
@@ -113,23 +111,20 @@ impl Machines {
         let mut command = Command::new("unshare");
         command.args(["--mount", "--net", "--pid", "--fork", "--kill-child", "sh"]).arg(folder.path().join("begin.sh"));
         command.env("MACHINES", folder.path());
-        let Ok(mut all) = Process::start("machines", command, &folder.path().join("log")) else { return Ok(None) };
+        let mut all = Process::start("machines", command, &folder.path().join("log"))?;
         wait::holds("there are machines", READY_MAX, async || {
             ensure!(folder.path().join("ready").exists() || !all.is_running(), "{}", all.output());
             Ok(())
         })
         .await?;
-        if !all.is_running() {
-            println!("{}", all.output());
-            return Ok(None);
-        }
+        ensure!(all.is_running(), "machines need the right to make namespaces: {}", all.output());
         let children = std::fs::read_to_string(format!("/proc/{0}/task/{0}/children", all.id()))?;
         let id = children.split_whitespace().next().context("a first process of the machines")?.to_owned();
         let machines = Self { folder, all, id, set: BTreeMap::new(), tokens: BTreeMap::new() };
         // What `cargo build --release` leaves in the operator's clone.
         let program = format!("#!/bin/sh\nexec '{}' \"$@\"\n", drydock_tests::binary().display());
         machines.write(FIRST, Path::new("target/release/drydock"), &program)?;
-        Ok(Some(machines))
+        Ok(machines)
     }
 
     /// Runs something on a machine. All of it happens in the machine's namespaces, or not at all.
@@ -279,13 +274,10 @@ impl Machines {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs root"]
 async fn the_operators_page_works_as_typed() -> Result<()> {
     let _stage = Stage::share(false).await?;
-    let Some(mut machines) = Machines::start().await? else {
-        drydock_tests::skipped("machines need the right to make namespaces");
-        return Ok(());
-    };
+    let mut machines = Machines::start().await?;
     let page = std::fs::read_to_string(workspace::root().join("docs/operations/clusters.md"))?;
     let (mut commands, mut ran) = (0, BTreeSet::new());
     for step in steps(&page) {

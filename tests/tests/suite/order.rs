@@ -1,6 +1,6 @@
 //! One task with all that containers of a task do for each other, by real processes and a Docker engine, in awsvpc and in bridge
 //! mode: one runs to its end first, one waits until another is healthy, they share a volume, one has a secret, and at the stop
-//! the order is the reverse. Without an engine this says so and passes.
+//! the order is the reverse.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -78,8 +78,9 @@ fn states(engine: &Engine, task: &ecs::Task) -> Result<BTreeMap<String, Value>> 
 
 // rule: 2.1/depends-healthy, 2.1/depends-success, 2.1/depends-reverse-at-stop, 2.1/task-health
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs docker"]
 async fn containers_of_a_task_wait_for_each_other() -> Result<()> {
-    let Some(engine) = engine()? else { return Ok(()) };
+    let engine = engine()?;
     let cluster =
         Cluster::start(Options { controllers: 1, instances: 1, runtime: "docker", ..Options::default() }).await?;
     let ecs = Ecs { apis: cluster.apis()? };

@@ -1,8 +1,6 @@
-//! An application on two machines, which are network namespaces with a Docker engine each: `front` calls `api`, which calls `store`. Where
-//! the test may make no namespaces, or a program is missing, it says so and passes.
+//! An application on two machines, which are network namespaces with a Docker engine each: `front` calls `api`, which calls `store`.
 
 use std::path::Path;
-use std::process::Command;
 
 use anyhow::{Context as _, Result, ensure};
 use drydock_tests::docker::{self, IMAGE};
@@ -33,14 +31,8 @@ struct Shop {
 }
 
 impl Shop {
-    async fn start(by_service_connect: bool) -> Result<Option<Self>> {
-        let has_all =
-            ["dockerd", "docker", "curl"].iter().all(|name| Command::new(name).arg("--version").output().is_ok());
-        let machines = if has_all && docker::busybox().is_ok() { Machines::start().await? } else { None };
-        let Some(machines) = machines else {
-            drydock_tests::skipped("it needs root, dockerd, docker, curl and busybox");
-            return Ok(None);
-        };
+    async fn start(by_service_connect: bool) -> Result<Self> {
+        let machines = Machines::start().await?;
         let mut shop = Self { machines, by_service_connect, namespace: Value::Null };
         let image = tempfile::NamedTempFile::new_in(stage::scratch())?;
         std::fs::write(&image, docker::busybox()?)?;
@@ -67,7 +59,7 @@ impl Shop {
             shop.cloud_map("CreatePrivateDnsNamespace", &json!({ "Name": "shop.internal", "Vpc": "vpc-1" }))?;
         shop.namespace = shop.cloud_map("GetOperation", &operation)?["Operation"]["Targets"]["NAMESPACE"].take();
         shop.until(AGENTS[0], &format!("test $({} container-instance list | grep -c ACTIVE) = 2", drydock())).await?;
-        Ok(Some(shop))
+        Ok(shop)
     }
 
     fn run(&self, machine: &str, line: &str) -> Result<String> {
@@ -212,7 +204,7 @@ fn in_front(script: &str) -> String {
 
 async fn survives_a_deployment_and_kills(by_service_connect: bool) -> Result<()> {
     let _stage = Stage::share(true).await?;
-    let Some(shop) = Shop::start(by_service_connect).await? else { return Ok(()) };
+    let shop = Shop::start(by_service_connect).await?;
     // On one machine, a VPN overlaps the VPC.
     shop.run(AGENTS[1], "ip route add 10.64.0.0/10 via 10.0.0.9")?;
     shop.service("store", STORE, Some(AGENTS[1])).await?;
@@ -281,26 +273,22 @@ async fn a_helper_without_controllers_keeps_the_members_on_other_machines(shop: 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs dockerd"]
 async fn an_application_on_two_machines_finds_its_parts_by_cloud_map() -> Result<()> {
     survives_a_deployment_and_kills(false).await
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs dockerd"]
 async fn an_application_on_two_machines_finds_its_parts_by_service_connect() -> Result<()> {
     survives_a_deployment_and_kills(true).await
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs dockerd, wireguard"]
 async fn tasks_reach_each_other_through_wireguard_alone() -> Result<()> {
     let _stage = Stage::share(true).await?;
-    if !["wg", "wireguard-go"].into_iter().all(crate::is_installed) || !Path::new("/dev/net/tun").exists() {
-        drydock_tests::skipped("it needs wg, wireguard-go and a TUN device");
-        return Ok(());
-    }
-    let Some(shop) = Shop::start(false).await? else { return Ok(()) };
+    let shop = Shop::start(false).await?;
     let inner = |machine: &str| machine.replace("10.0.", "10.9.");
     for machine in AGENTS {
         shop.run(machine, "ip link add wg0 type wireguard || wireguard-go wg0 > /run/wireguard.log 2>&1")?;

@@ -16,12 +16,12 @@ fn single() -> Options {
 }
 
 /// One controller of release 0.3.0.
-async fn of_third_release() -> Result<Option<Cluster>> {
-    let Some(release) = releases::all()?.into_iter().find(|release| release.name == "dccfcb3") else { return Ok(None) };
+async fn of_third_release() -> Result<Cluster> {
+    let release = releases::named("dccfcb3")?;
     let mut cluster = Cluster::prepare(single()).await?;
     cluster.controllers[0].program = release.unpack(cluster.folder())?;
     cluster.begin().await?;
-    Ok(Some(cluster))
+    Ok(cluster)
 }
 
 async fn restart_with_this_release(cluster: &mut Cluster) -> Result<()> {
@@ -53,9 +53,9 @@ async fn grpc_calls_without_required_members_work_and_are_reported() -> Result<(
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs releases"]
 async fn a_folder_and_a_backup_that_have_lost_an_agent_hash_open() -> Result<()> {
-    let Some(mut cluster) = of_third_release().await? else { return Ok(()) };
+    let mut cluster = of_third_release().await?;
     let address = cluster.controllers[0].aws_address.clone();
     let resources = ["CPU", "MEMORY"].map(|name| json!({ "name": name, "type": "INTEGER", "integerValue": 1024 }));
     done(
@@ -86,9 +86,9 @@ async fn a_folder_and_a_backup_that_have_lost_an_agent_hash_open() -> Result<()>
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs releases"]
 async fn only_a_stored_change_ends_an_upgrade_and_the_audit_trail_names_it() -> Result<()> {
-    let Some(mut cluster) = of_third_release().await? else { return Ok(()) };
+    let mut cluster = of_third_release().await?;
     restart_with_this_release(&mut cluster).await?;
     let address = &cluster.controllers[0].aws_address;
     for (scope, target, request) in [
@@ -121,7 +121,7 @@ async fn only_a_stored_change_ends_an_upgrade_and_the_audit_trail_names_it() -> 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs releases"]
 async fn two_releases_found_a_cluster_whichever_wins_the_election() -> Result<()> {
     for release in releases::all()?.into_iter().filter(|release| release.has_command("trust").unwrap()) {
         for old in 0..2 {

@@ -14,7 +14,6 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
 use crate::buckets::{ask, run, s3, sha256};
 use crate::containers::{clean_up, engine};
-use crate::is_installed;
 
 pub(crate) async fn ecr(member: &Member, operation: &str, request: Value) -> Result<Value> {
     let target = format!("X-Amz-Target: AmazonEC2ContainerRegistry_V20150921.{operation}");
@@ -95,11 +94,8 @@ async fn an_upload_is_resumed_after_a_broken_request(member: &Member) -> Result<
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs aws"]
 async fn where_signatures_are_required_a_login_is() -> Result<()> {
-    if !is_installed("aws") {
-        drydock_tests::skipped("the AWS CLI isn't installed");
-        return Ok(());
-    }
     let keys = Some("[ann]\naws_access_key_id = any\naws_secret_access_key = any\n");
     let cluster = Cluster::start(Options { controllers: 2, instances: 0, keys, ..Options::default() }).await?;
     let asked = "aws ecr get-authorization-token --query authorizationData[0].authorizationToken --output text";
@@ -133,12 +129,9 @@ async fn ran(ecs: &Ecs, image: &str) -> Result<ecs::Task> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs docker"]
 async fn tasks_run_what_docker_pushed_to_a_controller_that_is_gone() -> Result<()> {
-    let Some(engine) = engine()? else { return Ok(()) };
-    if !is_installed("docker") {
-        drydock_tests::skipped("Docker's client isn't installed");
-        return Ok(());
-    }
+    let engine = engine()?;
     let mut cluster = Cluster::start(Options { instances: 1, runtime: "docker", ..Options::default() }).await?;
     let at = cluster.leader().await?;
     let made = ecr(&cluster.controllers[at], "CreateRepository", json!({ "repositoryName": "pushed" })).await?;

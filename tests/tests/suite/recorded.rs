@@ -10,15 +10,9 @@ use drydock_tests::process::Run;
 use drydock_tests::{aws_port, wait, workspace};
 use serde_json::json;
 
-use crate::stacks::{opentofu, terraform};
-
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs boto3"]
 async fn boto3_reads_back_what_is_recorded() -> Result<()> {
-    let there = Command::new("python3").args(["-c", "import boto3"]).output();
-    if !there.is_ok_and(|output| output.status.success()) {
-        drydock_tests::skipped("boto3 isn't installed");
-        return Ok(());
-    }
     let mut cluster = Cluster::start(Options { instances: 0, ..Options::default() }).await?;
     let mut command = client("python3", cluster.folder());
     command.arg(workspace::root().join("tests/clients/recorded.py")).env("PYTHONDONTWRITEBYTECODE", "1");
@@ -65,19 +59,18 @@ async fn followers_list_what_the_leader_has_just_acknowledged() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs terraform"]
 async fn terraform_applies_changes_and_destroys_recorded_resources() -> Result<()> {
-    come_and_go(terraform()).await
+    come_and_go(Tool::terraform()?).await
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs opentofu"]
 async fn opentofu_and_provider_6_do_so_too() -> Result<()> {
-    come_and_go(opentofu()).await
+    come_and_go(Tool::opentofu()?).await
 }
 
-async fn come_and_go(tool: Option<Tool>) -> Result<()> {
-    let Some(tool) = tool else { return Ok(()) };
+async fn come_and_go(tool: Tool) -> Result<()> {
     let cluster = Cluster::start(Options { controllers: 1, instances: 0, ..Options::default() }).await?;
     let home = cluster.folder().join("stack");
     std::fs::create_dir(&home)?;

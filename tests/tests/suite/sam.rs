@@ -38,16 +38,13 @@ async fn await_greeting(aws_address: &str, expected: &str) -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs docker, engines, namespaces, sam"]
 async fn the_sam_command_deploys_updates_and_deletes_an_app() -> Result<()> {
-    let Some(environment) = std::env::var_os("DRYDOCK_TEST_SAM").map(PathBuf::from) else {
-        drydock_tests::skipped("DRYDOCK_TEST_SAM names no Python environment with the SAM CLI");
-        return Ok(());
-    };
-    let Some(image) = engines::image() else { return Ok(()) };
+    let environment = PathBuf::from(drydock_tests::provided("DRYDOCK_TEST_SAM")?);
+    let image = engines::image()?;
     let cluster = engines::cluster(&image, Options { controllers: 1, ..Options::default() }).await?;
     let address = &cluster.controllers[0].aws_address;
-    let Some(sandbox) = Isolated::new(address)? else { return cluster.finish().await };
+    let sandbox = Isolated::new(address)?;
     let edge = start_edge(&cluster)?;
     let app = copy_app(&cluster)?;
     // The CLI has no switch for its search for updates, so its settings say that the last one was in the year 2100.

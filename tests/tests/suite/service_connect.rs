@@ -1,4 +1,4 @@
-//! Service Connect on Docker: the traffic of a canary deployment, and access logs. Without an engine, these tests say so and pass.
+//! Service Connect on Docker: the traffic of a canary deployment, and access logs.
 
 use anyhow::{Context as _, Result, ensure};
 use drydock_model::arn::short_name;
@@ -65,8 +65,9 @@ fn new_responses(shop: &Shop, task: &Task, header: &str) -> Result<usize> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs docker"]
 async fn a_canary_gets_test_traffic_and_its_share_and_both_sides_log_requests() -> Result<()> {
-    let Some(shop) = Shop::start(3).await? else { return Ok(()) };
+    let shop = Shop::start(3).await?;
     let call = |operation: &str, request: Value| done(&shop.cluster.controllers[0].aws_address, operation, &request);
     let api = shop.service("api", SERVE, Some("sg-api"), server("api", None)).await?;
     let text_log = json!({ "format": "TEXT", "includeQueryParameters": "ENABLED" });
@@ -114,9 +115,9 @@ async fn a_canary_gets_test_traffic_and_its_share_and_both_sides_log_requests() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs docker"]
 async fn access_logs_cover_every_way_in_and_survive_restarts() -> Result<()> {
-    let Some(mut shop) = Shop::start(4).await? else { return Ok(()) };
+    let mut shop = Shop::start(4).await?;
     let api = shop.service("api", SERVE, Some("sg-api"), server("api", None)).await?;
     let side = shop.service("side", SERVE, Some("sg-side"), server("side", Some(8_000))).await?;
     let bridged = shop.service("bridged", SERVE, None, server("bridged", None)).await?;

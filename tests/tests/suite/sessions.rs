@@ -17,7 +17,6 @@ use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
 use crate::exec::{Screen, pty, task};
-use crate::is_installed;
 
 /// Payload types of the data channel, as AWS's plugin has them.
 const BYTES: u32 = 1;
@@ -271,11 +270,8 @@ async fn start_session_gives_a_shell_only_in_tasks_with_ecs_exec() -> Result<()>
 /// AWS's own clients on a terminal.
 // rule: 2.5/exec-sessions
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs aws, session-plugin"]
 async fn aws_ecs_execute_command_gives_a_shell() -> Result<()> {
-    if !is_installed("aws") || !is_installed("session-manager-plugin") {
-        drydock_tests::skipped("the AWS CLI or session-manager-plugin isn't installed");
-        return Ok(());
-    }
     let (cluster, task) = begin().await?;
     // Often: its threads race.
     for _ in 0..5 {
@@ -301,12 +297,8 @@ async fn aws_ecs_execute_command_gives_a_shell() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs curl"]
 async fn a_session_ends_when_its_caller_loses_access() -> Result<()> {
-    if !is_installed("curl") {
-        drydock_tests::skipped("it needs curl");
-        return Ok(());
-    }
     let mut cluster = Cluster::start(Options { controllers: 1, instances: 1, ..Options::default() }).await?;
     cluster.close().await?;
     let ecs = Ecs { apis: cluster.apis()? };

@@ -1,5 +1,5 @@
 //! Fixed ports of the host where `drydock up` runs several instances on one Docker engine: a service keeps its port through a
-//! deployment and while its agents are away, and two of its tasks have the same. Without an engine this says so and passes.
+//! deployment and while its agents are away, and two of its tasks have the same.
 
 use std::collections::BTreeSet;
 use std::io::Read as _;
@@ -36,8 +36,9 @@ fn ask(port: u16) -> Result<String> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs docker"]
 async fn a_fixed_port_answers_before_during_and_after_a_deployment() -> Result<()> {
-    let Some(engine) = engine()? else { return Ok(()) };
+    let engine = engine()?;
     let _stage = Stage::take().await?;
     let folder = TempDir::with_prefix_in("ports-", stage::scratch())?;
     // The controller's peers have the port after its API's.

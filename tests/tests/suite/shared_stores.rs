@@ -60,10 +60,10 @@ fn changes(cluster: &Cluster, start: &Value) -> Result<Vec<Value>> {
     Ok(serde_json::from_value(call(cluster, TABLE_STREAMS, "GetRecords", &iterator)?["Records"].take())?)
 }
 
-/// Starts a cluster with the program of a release. `None` if the releases aren't available.
-async fn start_release(commit: &str, controllers: usize, folder: &Path) -> Result<Option<Cluster>> {
-    let Some(release) = releases::all()?.into_iter().find(|release| release.name == commit) else { return Ok(None) };
-    Cluster::start(Options { program: release.unpack(folder)?, controllers, ..alone() }).await.map(Some)
+/// Starts a cluster with the program of a release.
+async fn start_release(commit: &str, controllers: usize, folder: &Path) -> Result<Cluster> {
+    let release = releases::named(commit)?;
+    Cluster::start(Options { program: release.unpack(folder)?, controllers, ..alone() }).await
 }
 
 async fn restart(cluster: &mut Cluster, program: &Path) -> Result<()> {
@@ -80,10 +80,6 @@ async fn restart(cluster: &mut Cluster, program: &Path) -> Result<()> {
 
 async fn records_survive_two_days_of_downtime(mut cluster: Cluster) -> Result<()> {
     let library = format!("/usr/lib/{}-linux-gnu/faketime/libfaketimeMT.so.1", std::env::consts::ARCH);
-    if !Path::new(&library).exists() {
-        drydock_tests::skipped("libfaketime isn't installed");
-        return cluster.finish().await;
-    }
     let start = create_orders(&cluster).await?;
     orders(&cluster).call("PutItem", item(0, 1)).await?;
     let first = changes(&cluster, &start)?.remove(0);
@@ -123,15 +119,16 @@ async fn records_survive_two_days_of_downtime(mut cluster: Cluster) -> Result<()
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs faketime"]
 async fn retention_counts_running_time() -> Result<()> {
     records_survive_two_days_of_downtime(Cluster::start(alone()).await?).await
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs faketime, releases"]
 async fn records_of_the_fourth_release_survive_an_upgrade_two_days_later() -> Result<()> {
     let folder = tempfile::tempdir()?;
-    let Some(cluster) = start_release("2459d48", 3, folder.path()).await? else { return Ok(()) };
+    let cluster = start_release("2459d48", 3, folder.path()).await?;
     records_survive_two_days_of_downtime(cluster).await
 }
 
@@ -234,10 +231,10 @@ async fn other_tables_are_read_while_a_large_table_is_copied_and_changed() -> Re
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs releases"]
 async fn reads_and_refused_writes_of_items_leave_the_way_back_to_the_third_release() -> Result<()> {
     let folder = tempfile::tempdir()?;
-    let Some(mut cluster) = start_release("dccfcb3", 1, folder.path()).await? else { return Ok(()) };
+    let mut cluster = start_release("dccfcb3", 1, folder.path()).await?;
     let released = cluster.controllers[0].program.clone();
     Table::create(address(&cluster), "orders").await?.call("PutItem", item(0, 1)).await?;
     restart(&mut cluster, &drydock_tests::binary()).await?;

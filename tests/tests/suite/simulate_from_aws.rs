@@ -9,7 +9,7 @@ use drydock_tests::isolated::Isolated;
 use drydock_tests::moto::{self, Moto};
 use drydock_tests::process::Run;
 use drydock_tests::stage::{self, Stage};
-use drydock_tests::{ports, skipped, workspace};
+use drydock_tests::{ports, workspace};
 use tempfile::TempDir;
 
 use crate::stacks::Up;
@@ -27,11 +27,7 @@ fn expect_parts(text: &str, parts: &[&str]) -> Result<()> {
 }
 
 fn rehearse_on(address: &str) -> Result<()> {
-    let Some(isolated) = Isolated::new(address)? else { return Ok(()) };
-    if Run::of(isolated.command("sh").args(["-c", "command -v aws && python3 -c 'import boto3'"]))?.code != 0 {
-        skipped("the AWS CLI or boto3 isn't installed");
-        return Ok(());
-    }
+    let isolated = Isolated::new(address)?;
     let script = workspace::root().join("tests/clients/rehearsed_account.py");
     Run::of(isolated.command("python3").arg(script).arg(ports::free()?.to_string()))?.ok()?;
     let scratch = TempDir::with_prefix_in("from-aws-", stage::scratch())?;
@@ -74,7 +70,7 @@ fn rehearse_on(address: &str) -> Result<()> {
 }
 
 #[tokio::test]
-#[ignore = "full"]
+#[ignore = "full; needs aws, boto3, namespaces"]
 async fn a_cluster_is_read_from_drydocks_aws_port() -> Result<()> {
     let _stage = Stage::share(false).await?;
     let folder = TempDir::with_prefix_in("from-aws-", stage::scratch())?;
@@ -86,13 +82,10 @@ async fn a_cluster_is_read_from_drydocks_aws_port() -> Result<()> {
 }
 
 #[tokio::test]
-#[ignore = "full"]
+#[ignore = "full; needs aws, boto3, moto, namespaces"]
 async fn a_cluster_is_read_from_moto() -> Result<()> {
     let _stage = Stage::share(false).await?;
-    let Some(version) = moto::installed() else {
-        skipped("moto isn't installed");
-        return Ok(());
-    };
+    let version = moto::installed().expect("moto is installed");
     let moto = Moto::start(version).await?;
     rehearse_on(&moto.address)?;
     moto.finish()

@@ -19,7 +19,6 @@ use tokio::runtime::Handle;
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
 
-use crate::aws::has_terraform;
 use crate::clean::{pids, up};
 use crate::stack_answers::{Ask, NEXT, StandIns, URL, is_on_docker};
 use crate::{false_alarms, stack_commands};
@@ -61,44 +60,30 @@ const CASES: &[Case] = &[
 
 /// `DRYDOCK_TEST_STACK` is the name of a stack, or a commit's id. Ids spread the commits evenly over the stacks.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs curl, stacks, terraform"]
 async fn one_stack_is_applied_changed_and_destroyed() -> Result<()> {
     let wanted = std::env::var("DRYDOCK_TEST_STACK").unwrap_or_else(|_| CASES[0].0.to_owned());
     let by_commit = || Some(usize::from_str_radix(wanted.get(..7)?, 16).ok()? % CASES.len());
     let at = CASES.iter().position(|case| case.0 == wanted).or_else(by_commit);
     let at =
         at.with_context(|| format!("DRYDOCK_TEST_STACK is {wanted:?}, which is neither a stack nor a commit's id"))?;
-    check(&CASES[at..=at], terraform()).await
+    check(&CASES[at..=at], Tool::terraform()?).await
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs curl, stacks, terraform"]
 async fn all_stacks_are_applied_changed_and_destroyed_together() -> Result<()> {
-    check(CASES, terraform()).await
+    check(CASES, Tool::terraform()?).await
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs curl, opentofu, stacks"]
 async fn all_stacks_work_with_opentofu_and_provider_6() -> Result<()> {
-    check(CASES, opentofu()).await
+    check(CASES, Tool::opentofu()?).await
 }
 
-pub(super) fn terraform() -> Option<Tool> {
-    Tool::terraform().ok().filter(|_| has_terraform())
-}
-
-pub(super) fn opentofu() -> Option<Tool> {
-    let found = Tool::opentofu();
-    if found.is_none() {
-        drydock_tests::skipped("DRYDOCK_TEST_OPENTOFU names no environment with OpenTofu");
-    }
-    found
-}
-
-async fn check(cases: &[Case], tool: Option<Tool>) -> Result<()> {
-    let Some((source, tool)) = std::env::var_os("DRYDOCK_TEST_STACKS").map(PathBuf::from).zip(tool) else {
-        drydock_tests::skipped("it needs Terraform or OpenTofu, and a folder of stacks in DRYDOCK_TEST_STACKS");
-        return Ok(());
-    };
+async fn check(cases: &[Case], tool: Tool) -> Result<()> {
+    let source = PathBuf::from(drydock_tests::provided("DRYDOCK_TEST_STACKS")?);
     let names: Vec<&str> = cases.iter().map(|case| case.0).collect();
     let failures = come_and_go_together(&source, &tool, cases).await.with_context(|| names.join(", "))?;
     ensure!(failures.is_empty(), "{}", failures.join("\n\n"));

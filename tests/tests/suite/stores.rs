@@ -20,12 +20,8 @@ pub(crate) const ROLE: &str = "arn:aws:iam::000000000000:role/exec";
 
 /// Each call of the script goes to another controller: followers hand writes on, and all can open a value.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs boto3"]
 async fn boto3_keeps_parameters_and_secrets() -> Result<()> {
-    let there = Command::new("python3").args(["-c", "import boto3"]).output();
-    if !there.is_ok_and(|output| output.status.success()) {
-        drydock_tests::skipped("boto3 isn't installed");
-        return Ok(());
-    }
     let cluster = Cluster::start(Options { instances: 0, ..Options::default() }).await?;
     let mut command = client("python3", cluster.folder());
     command.arg(workspace::root().join("tests/clients/stores.py")).env("PYTHONDONTWRITEBYTECODE", "1");
@@ -116,8 +112,9 @@ async fn a_task_waits_for_the_first_value_of_a_secret() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs docker"]
 async fn a_container_finds_its_secret_in_its_environment() -> Result<()> {
-    let Some(engine) = engine()? else { return Ok(()) };
+    let engine = engine()?;
     let docker = Options { controllers: 1, instances: 1, runtime: "docker", ..Options::default() };
     let cluster = Cluster::start(docker).await?;
     let ecs = Ecs { apis: cluster.apis()? };

@@ -65,12 +65,8 @@ async fn the_largest_record_and_a_mapping_survive_the_leader() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs curl"]
 async fn a_subscription_over_http2_ends_with_the_children_of_its_shard() -> Result<()> {
-    if !crate::is_installed("curl") {
-        drydock_tests::skipped("curl isn't installed");
-        return Ok(());
-    }
     let cluster = Cluster::start(Options::default()).await?;
     let address = &cluster.controllers[0].aws_address;
     kinesis(address, "CreateStream", json!({ "ShardCount": 1 }))?;

@@ -1,5 +1,5 @@
 //! What runs goes on, and what ended is told as it was: with real containers while the agent, all controllers or Docker itself is
-//! away. Without an engine these tests say so and pass.
+//! away.
 
 use anyhow::{Context as _, Result, ensure};
 use drydock_proto::ecs;
@@ -47,8 +47,9 @@ async fn told(ecs: &Ecs, task: &ecs::Task, code: i32, finished: &str) -> Result<
 
 // rule: 2.1/timestamps-stop
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs docker"]
 async fn what_ended_while_somebody_was_away_is_told_as_it_was() -> Result<()> {
-    let Some(engine) = engine()? else { return Ok(()) };
+    let engine = engine()?;
     let options = Options { controllers: 1, instances: 1, runtime: "docker", ..Options::default() };
     let mut cluster = Cluster::start(options).await?;
     let ecs = Ecs { apis: cluster.apis()? };
@@ -77,12 +78,10 @@ async fn what_ended_while_somebody_was_away_is_told_as_it_was() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs dockerd"]
 async fn docker_is_killed_and_comes_back() -> Result<()> {
     for live_restore in [true, false] {
-        let Some(mut docker) = Own::lay(live_restore)? else {
-            drydock_tests::skipped("an engine of the test's own needs root and dockerd");
-            return Ok(());
-        };
+        let mut docker = Own::lay(live_restore)?;
         let engine = docker.start().await?;
         engine.need_image()?;
         let options = Options {
@@ -124,11 +123,9 @@ async fn docker_is_killed_and_comes_back() -> Result<()> {
 
 /// Engine, containers and agent end at once, as with a machine that loses its power; the controllers are elsewhere.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs dockerd"]
 async fn a_machine_starts_again() -> Result<()> {
-    let Some(mut docker) = Own::lay(true)? else {
-        drydock_tests::skipped("an engine of the test's own needs root and dockerd");
-        return Ok(());
-    };
+    let mut docker = Own::lay(true)?;
     let engine = docker.start().await?;
     engine.need_image()?;
     let options = Options {
@@ -175,9 +172,9 @@ async fn a_machine_starts_again() -> Result<()> {
 
 /// Nobody will ever tell its agent to stop anything.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs docker"]
 async fn a_deregistered_instance_takes_all_that_is_its_own_along() -> Result<()> {
-    let Some(engine) = engine()? else { return Ok(()) };
+    let engine = engine()?;
     let options = Options { controllers: 1, instances: 2, runtime: "docker", ..Options::default() };
     let mut cluster = Cluster::start(options).await?;
     let ecs = Ecs { apis: cluster.apis()? };
@@ -213,9 +210,9 @@ async fn a_deregistered_instance_takes_all_that_is_its_own_along() -> Result<()>
 /// A host that serves Fargate alone is no container instance that somebody could deregister. It stays as long as a task of another
 /// cluster runs there.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs docker"]
 async fn a_deleted_cluster_takes_its_fargate_hosts_along() -> Result<()> {
-    let Some(engine) = engine()? else { return Ok(()) };
+    let engine = engine()?;
     let agent = json!({ "cluster": "hosts", "serves": "fargate" });
     let options = Options { controllers: 1, instances: 0, runtime: "docker", agent, ..Options::default() };
     let mut cluster = Cluster::start(options).await?;

@@ -7,7 +7,7 @@ use drydock_proto::elasticloadbalancingv2::{ModifyTargetGroupInput, TargetTypeEn
 use drydock_tests::balancer::{Balancer, Load, SECURITY_GROUP, answers, start_edge};
 use drydock_tests::client::{Api, anywhere};
 use drydock_tests::cluster::{Cluster, Options, STOP_MAX};
-use drydock_tests::docker::{self, IMAGE};
+use drydock_tests::docker::IMAGE;
 use drydock_tests::ecs_client::{Ecs, SETTLE_MAX};
 use drydock_tests::process::Process;
 use drydock_tests::wait;
@@ -153,9 +153,9 @@ async fn a_long_drain_ends_with_its_last_request_where_that_is_wanted() -> Resul
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs docker"]
 async fn no_request_reaches_the_next_owner_of_a_dynamic_port() -> Result<()> {
-    let Some(engine) = engine()? else { return Ok(()) };
+    let engine = engine()?;
     let cluster =
         Cluster::start(Options { controllers: 1, instances: 1, runtime: "docker", ..Options::default() }).await?;
     let ecs = Ecs { apis: cluster.apis()? };
@@ -211,8 +211,9 @@ async fn status_names_a_machine_whose_edge_has_stopped() -> Result<()> {
 
 /// A simulated task answers for as long as anybody asks: only a container shows a request that comes too late.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs docker"]
 async fn no_request_fails_while_containers_are_replaced() -> Result<()> {
-    let Some(engine) = engine()? else { return Ok(()) };
+    let engine = engine()?;
     let mut cluster =
         Cluster::start(Options { controllers: 1, instances: 1, runtime: "docker", ..Options::default() }).await?;
     let ecs = Ecs { apis: cluster.apis()? };
@@ -242,12 +243,9 @@ async fn no_request_fails_while_containers_are_replaced() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs docker, root"]
 async fn a_security_group_may_let_in_the_load_balancer_alone() -> Result<()> {
-    let Some(engine) = engine()? else { return Ok(()) };
-    if !docker::may_enter_networks()? {
-        drydock_tests::skipped("containers' networks may not be entered from here");
-        return Ok(());
-    }
+    let engine = engine()?;
     let cluster =
         Cluster::start(Options { controllers: 1, instances: 1, runtime: "docker", ..Options::default() }).await?;
     let ecs = Ecs { apis: cluster.apis()? };

@@ -28,7 +28,7 @@ fn send(task: &Web<'_>, queue: &str) -> Result<String> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs curl"]
 async fn a_missing_permission_is_reported_then_refused_and_then_granted() -> Result<()> {
     let mut cluster = Cluster::start(Options { controllers: 1, instances: 1, ..Options::default() }).await?;
     cluster.run("trust enable")?;

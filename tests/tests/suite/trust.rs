@@ -268,7 +268,7 @@ async fn the_audit_trail_survives_a_lost_leader_and_removals_take_effect() -> Re
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs releases"]
 async fn a_cluster_of_an_earlier_release_is_closed_without_downtime() -> Result<()> {
     for release in releases::all()? {
         let folder = tempfile::tempdir()?;

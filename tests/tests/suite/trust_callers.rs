@@ -203,11 +203,8 @@ fn render(table: Table) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs curl"]
 async fn every_request_admits_exactly_the_callers_in_the_table() -> Result<()> {
-    if !crate::is_installed("curl") {
-        drydock_tests::skipped("it needs curl");
-        return Ok(());
-    }
     let mut cluster = Cluster::start(Options { controllers: 1, instances: 0, ..Options::default() }).await?;
     cluster.close().await?;
     let users: Vec<_> =

@@ -77,11 +77,8 @@ impl Visitor {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs curl"]
 async fn a_controller_that_missed_a_revocation_decides_nothing_until_it_has_caught_up() -> Result<()> {
-    if !crate::is_installed("curl") {
-        drydock_tests::skipped("it needs curl");
-        return Ok(());
-    }
     let mut cluster = closed(3).await?;
     let file = cluster.user("ann", "--role admin")?;
     let deleted = Login::read(&file)?;
@@ -118,7 +115,7 @@ async fn a_controller_that_missed_a_revocation_decides_nothing_until_it_has_caug
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs curl"]
 async fn a_controller_that_is_cut_off_ends_streams_and_serves_only_its_own_machine() -> Result<()> {
     let mut cluster = closed(3).await?;
     let user = Login::read(&cluster.user("ann", "--role reader")?)?;
@@ -189,7 +186,7 @@ async fn a_controller_that_was_down_while_the_cluster_was_closed_admits_no_stran
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs releases"]
 async fn users_and_members_can_be_changed_in_the_middle_of_an_upgrade() -> Result<()> {
     for release in releases::all()? {
         let folder = tempfile::tempdir()?;

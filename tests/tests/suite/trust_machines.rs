@@ -99,14 +99,10 @@ impl Site {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs dockerd, tcpdump"]
 async fn nothing_can_be_read_on_the_network_or_in_the_logs() -> Result<()> {
     let _stage = Stage::share(true).await?;
-    let has_all = ["dockerd", "curl", "tcpdump"].into_iter().all(crate::is_installed) && docker::busybox().is_ok();
-    let Some(site) = (if has_all { Machines::start().await?.map(Site) } else { None }) else {
-        drydock_tests::skipped("it needs root, dockerd, curl, tcpdump and busybox");
-        return Ok(());
-    };
+    let site = Site(Machines::start().await?);
     let image = tempfile::NamedTempFile::new_in(stage::scratch())?;
     std::fs::write(&image, docker::busybox()?)?;
     site.0.write(LAST, Path::new("/etc/docker/daemon.json"), "{}")?;

@@ -20,6 +20,8 @@ use serde_json::json;
 
 use crate::{identities, web};
 
+/// The release from which most clusters are upgraded.
+const LATEST: &str = "2459d48";
 /// Writes that must be acknowledged between two steps, so that each is taken under load.
 const WRITES_BETWEEN: usize = 50;
 /// The same, so that the members compare their states once more.
@@ -30,8 +32,15 @@ const WRITES_MAX: Duration = Duration::from_secs(300);
 const WRITERS: usize = 8;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs boto3, releases"]
 async fn members_of_two_releases_run_side_by_side() -> Result<()> {
-    for release in releases::all()? {
+    upgrade_under_load(&releases::named(LATEST)?).await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full; needs boto3, releases"]
+async fn members_of_the_older_releases_do_so_too() -> Result<()> {
+    for release in releases::all()?.into_iter().filter(|release| release.name != LATEST) {
         upgrade_under_load(&release).await.with_context(|| format!("from {}", release.name))?;
     }
     Ok(())
@@ -117,6 +126,7 @@ fn has_other_services(release: &Release) -> bool {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs releases"]
 async fn whatever_needs_this_release_ends_the_upgrade_and_nothing_else_does() -> Result<()> {
     for release in releases::all()? {
         end_the_upgrade(&release).await.with_context(|| format!("from {}", release.name))?;
@@ -165,6 +175,7 @@ async fn end_the_upgrade(release: &Release) -> Result<()> {
 }
 
 #[tokio::test]
+#[ignore = "needs releases"]
 async fn data_and_command_line_of_each_release_are_taken() -> Result<()> {
     let _stage = Stage::share(false).await?;
     for release in releases::all()? {

@@ -5,7 +5,7 @@ use std::process::Command;
 
 use anyhow::{Context as _, Result, ensure};
 use drydock_tests::aws_port::call_in;
-use drydock_tests::chromium::{self, Browser};
+use drydock_tests::chromium::Browser;
 use drydock_tests::docker::Engine;
 use drydock_tests::process::Run;
 use drydock_tests::{engines, stage, wait, workspace};
@@ -61,10 +61,6 @@ async fn upload(origin: &str, name: &str) -> Result<Value> {
 
 /// Unlike curl, a browser enforces the bucket's CORS rules, and runs the page's own script.
 async fn upload_in_browser(folder: &Path, origin: &str) -> Result<()> {
-    if !chromium::is_installed() {
-        drydock_tests::skipped("Chromium isn't installed");
-        return Ok(());
-    }
     let file = folder.join("q & a.pdf");
     std::fs::write(&file, vec![b'x'; 3_000_000])?;
     let mut browser = Browser::start(folder).await?;
@@ -101,9 +97,9 @@ async fn has_succeeded(up: &Up, executions: usize) -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs chromium, curl, docker, engines"]
 async fn an_upload_reaches_the_function_before_and_after_a_deployment_and_a_restart() -> Result<()> {
-    let Some(image) = engines::image() else { return Ok(()) };
+    let image = engines::image()?;
     let folder = tempfile::TempDir::with_prefix_in("uploads-", stage::scratch())?;
     let runtime = format!("--engine-image=python3.13={image}");
     let flags = [

@@ -99,8 +99,9 @@ async fn delete(cluster: &Cluster, engine: &Engine, id: &str) -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs docker"]
 async fn each_task_gets_an_empty_volume_that_its_containers_share() -> Result<()> {
-    let Some(engine) = engine()? else { return Ok(()) };
+    let engine = engine()?;
     let (cluster, ecs) = cluster(3_600).await?;
     let script =
         r#"[ "$(busybox ls -A /data)" = lost+found ]; [ $(busybox stat -c %u:%a /data) = 0:2775 ]; echo 1 >/data/a"#;
@@ -125,9 +126,9 @@ async fn each_task_gets_an_empty_volume_that_its_containers_share() -> Result<()
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs docker"]
 async fn neither_a_failed_start_nor_a_killed_agent_leaks_a_volume() -> Result<()> {
-    let Some(engine) = engine()? else { return Ok(()) };
+    let engine = engine()?;
     let (mut cluster, ecs) = cluster(1).await?;
     // The volume hides the image's programs. An ordinary Docker volume would have received copies of them.
     let mut hidden = container("app", "true");
@@ -156,9 +157,9 @@ async fn neither_a_failed_start_nor_a_killed_agent_leaks_a_volume() -> Result<()
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs docker"]
 async fn a_kept_volume_outlives_its_instance() -> Result<()> {
-    let Some(engine) = engine()? else { return Ok(()) };
+    let engine = engine()?;
     let (mut cluster, ecs) = cluster(1).await?;
     let task = start(&ecs, &[container("app", "echo 1 >/data/a")], "xfs", true).await?;
     let id = succeeds(&ecs, &task).await?;
@@ -172,9 +173,9 @@ async fn a_kept_volume_outlives_its_instance() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs docker"]
 async fn a_kept_volume_goes_only_with_the_data_of_its_cluster() -> Result<()> {
-    let Some(engine) = engine()? else { return Ok(()) };
+    let engine = engine()?;
     let _stage = Stage::take().await?;
     let scratch = TempDir::with_prefix_in("volumes-", stage::scratch())?;
     let folder = scratch.path().join("data");

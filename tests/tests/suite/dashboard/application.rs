@@ -6,7 +6,7 @@ use anyhow::{Context as _, Result, ensure};
 use drydock_proto::control::PutLocalProjectRequest;
 use drydock_proto::control::local_projects_client::LocalProjectsClient;
 use drydock_tests::aws_port::{call_logs, done};
-use drydock_tests::chromium::{self, Browser};
+use drydock_tests::chromium::Browser;
 use drydock_tests::cluster::{Cluster, Options};
 use drydock_tests::ecs_client::Ecs;
 use serde_json::json;
@@ -22,12 +22,8 @@ fn deploy_application(cluster: &Cluster) -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs curl"]
 async fn a_reader_sees_triggers_but_not_what_a_functions_variables_name() -> Result<()> {
-    if !crate::is_installed("curl") {
-        drydock_tests::skipped("it needs curl");
-        return Ok(());
-    }
     let mut cluster = Cluster::start(Options { controllers: 1, ..Options::default() }).await?;
     deploy_application(&cluster)?;
     cluster.close().await?;
@@ -43,12 +39,8 @@ async fn a_reader_sees_triggers_but_not_what_a_functions_variables_name() -> Res
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs chromium"]
 async fn a_browser_follows_links_searches_logs_and_rolls_back() -> Result<()> {
-    if !chromium::is_installed() {
-        drydock_tests::skipped("Chromium isn't installed");
-        return Ok(());
-    }
     let cluster = Cluster::start(Options { controllers: 1, ..Options::default() }).await?;
     deploy_application(&cluster)?;
     let address = &cluster.controllers[0].aws_address;

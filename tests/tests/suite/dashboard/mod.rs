@@ -1,5 +1,5 @@
 //! The dashboard of a live cluster. Chromium goes through every screen by keys, while deployments succeed and fail and leaders
-//! die; without Chromium that is skipped. With `DRYDOCK_TEST_PICTURES` it leaves pictures in that folder. Who may see pages and
+//! die. With `DRYDOCK_TEST_PICTURES` it leaves pictures in that folder. Who may see pages and
 //! press buttons is asked without a browser.
 
 mod application;
@@ -10,7 +10,7 @@ use anyhow::{Context as _, Result, ensure};
 use drydock_proto::ecs::UpdateServiceRequest;
 use drydock_tests::aws_port::{self, done};
 use drydock_tests::balancer::{Balancer, start_edge};
-use drydock_tests::chromium::{self, Browser};
+use drydock_tests::chromium::Browser;
 use drydock_tests::cluster::{Cluster, Options, READY_MAX};
 use drydock_tests::ecs_client::Ecs;
 use drydock_tests::http::{Answer, Connection};
@@ -110,12 +110,8 @@ async fn tour(browser: &mut Browser, site: &str, during: &str, [logs, events, no
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs chromium"]
 async fn a_browser_follows_deployments_and_outages_on_every_screen() -> Result<()> {
-    if !chromium::is_installed() {
-        drydock_tests::skipped("Chromium isn't installed");
-        return Ok(());
-    }
     let mut cluster = Cluster::start(Options::default()).await?;
     let ecs = Ecs { apis: cluster.apis()? };
     let (balancer, edge) = (Balancer::make(&ecs.apis, 0).await?, start_edge(&cluster)?);

@@ -35,18 +35,13 @@ const OVERRIDE: &str = "services:\r\n  web:\r\n    environment: [MODE=debug]\r\n
 struct Project(tempfile::TempDir);
 
 impl Project {
-    fn create() -> Result<Option<Self>> {
-        let has_plugin = Run::of(Command::new("docker").args(["compose", "version"])).and_then(Run::ok).is_ok();
-        if !has_plugin && !crate::is_installed("docker-compose") {
-            drydock_tests::skipped("it needs Docker Compose");
-            return Ok(None);
-        }
+    fn create() -> Result<Self> {
         let project = Self(tempfile::tempdir()?);
         project.write("docker-compose.yml", BASE)?;
         project.write("docker-compose.override.yml", OVERRIDE)?;
         project.write(".env", "COMPOSE_PROJECT_NAME=my_shop\r\nexport GREETING=\"good day\"\r\n")?;
         project.write("password.txt", "hunter2")?;
-        Ok(Some(project))
+        Ok(project)
     }
 
     fn write(&self, name: &str, text: &str) -> Result<()> {
@@ -64,8 +59,9 @@ impl Project {
 }
 
 #[test]
+#[ignore = "needs compose"]
 fn a_project_converts_to_a_template_that_passes_the_check() -> Result<()> {
-    let Some(project) = Project::create()? else { return Ok(()) };
+    let project = Project::create()?;
     let template: Value = serde_json::from_str(&project.run("compose convert -o json")?.ok()?)?;
     let properties = |id: &str| &template["Resources"][id]["Properties"];
     let web = &properties("WebTask")["ContainerDefinitions"][0];
@@ -92,9 +88,9 @@ fn a_project_converts_to_a_template_that_passes_the_check() -> Result<()> {
 }
 
 #[test]
-#[ignore = "full"]
+#[ignore = "full; needs compose"]
 fn dev_deploys_a_project_whose_services_have_their_short_names() -> Result<()> {
-    let Some(project) = Project::create()? else { return Ok(()) };
+    let project = Project::create()?;
     project.run("up -d --runtime simulated --controllers 1 --instances 1 --api-port 0 --fast")?.ok()?;
     let look_up_alias = || {
         let layout: Value = serde_json::from_slice(&std::fs::read(project.0.path().join("drydock/up/up.json"))?)?;

@@ -148,11 +148,8 @@ fn contents(folder: &Path) -> Result<BTreeMap<PathBuf, String>> {
     Ok(files)
 }
 
-async fn terraform_user() -> Result<Option<User>> {
-    let Some(mirror) = provider_mirror().filter(|_| crate::is_installed("terraform")) else {
-        drydock_tests::skipped("it needs Terraform with a mirror of providers");
-        return Ok(None);
-    };
+async fn terraform_user() -> Result<User> {
+    let mirror = provider_mirror()?;
     let user = User::new(Some(MADE_UP_KEYS)).await?;
     user.write(
         ".terraformrc",
@@ -168,12 +165,13 @@ async fn terraform_user() -> Result<Option<User>> {
     user.write("shop/infra/.terraform/terraform.tfstate", backend)?;
     user.write("shop/app/main.tf", CHILD_MODULE)?;
     user.write("shop/containers.json", r#"[{"name": "web", "image": "web:1", "memory": 64}]"#)?;
-    Ok(Some(user))
+    Ok(user)
 }
 
 #[tokio::test]
+#[ignore = "needs terraform"]
 async fn decoy_credentials_backends_and_states_are_neither_used_nor_changed() -> Result<()> {
-    let Some(user) = terraform_user().await? else { return Ok(()) };
+    let user = terraform_user().await?;
     let output = user.run(&mut user.dev("--once"), 0)?;
     assert!(output.contains("000000000000 in default") && !output.contains("hunter2"), "{output}");
     assert!(output.contains("infra/main.tf: ignoring backend (line 3), profile (line 6)"), "{output}");
@@ -187,9 +185,9 @@ async fn decoy_credentials_backends_and_states_are_neither_used_nor_changed() ->
 }
 
 #[tokio::test]
-#[ignore = "full"]
+#[ignore = "full; needs terraform"]
 async fn terraform_keeps_its_state_when_dev_is_killed_and_every_verb_is_isolated() -> Result<()> {
-    let Some(user) = terraform_user().await? else { return Ok(()) };
+    let user = terraform_user().await?;
     let definitions = || user.cluster.command(&["task-definition", "list", "--output=json"])?.ok();
     // The provider waits for many seconds after it has created a queue.
     user.write("shop/infra/queue.tf", "resource \"aws_sqs_queue\" \"slow\" {}\n")?;
@@ -210,13 +208,9 @@ async fn terraform_keeps_its_state_when_dev_is_killed_and_every_verb_is_isolated
 }
 
 #[tokio::test]
-#[ignore = "full"]
+#[ignore = "full; needs cdk"]
 async fn a_cdk_app_for_a_real_account_gets_the_clusters_account_and_lookups() -> Result<()> {
-    let python = std::env::var_os("DRYDOCK_TEST_CDK").map(PathBuf::from);
-    let Some(python) = python.filter(|python| python.with_file_name("cdk").exists()) else {
-        drydock_tests::skipped("DRYDOCK_TEST_CDK names no Python with the CDK and its command");
-        return Ok(());
-    };
+    let python = PathBuf::from(drydock_tests::provided("DRYDOCK_TEST_CDK")?);
     let user = User::new(None).await?;
     user.write("shop/drydock.yaml", "cdk: .\n")?;
     user.write("shop/app.py", CDK_APP)?;

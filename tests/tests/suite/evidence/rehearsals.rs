@@ -77,9 +77,9 @@ fn rehearse_a_missing_key(up: &Up) -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs docker"]
 async fn seven_common_mistakes_are_named_and_their_corrections_pass() -> Result<()> {
-    let Some(mut site) = Site::start("10.183", "1").await? else { return Ok(()) };
+    let mut site = Site::start("10.183", "1").await?;
     let result = async {
         deploy_application(&mut site).await?;
         rehearse_definitions(&site)?;

@@ -35,15 +35,15 @@ done"#;
 
 impl Laptop {
     /// A laptop with an image like that of `cli/package/Dockerfile`. The program is mounted, because importing it takes long.
-    pub(super) async fn with_image() -> Result<Option<Self>> {
-        let Some(laptop) = Self::start().await? else { return Ok(None) };
+    pub(super) async fn with_image() -> Result<Self> {
+        let laptop = Self::start().await?;
         laptop.run(&format!("mkdir -p {DATA} /srv/outside && mount --bind /srv/outside {DATA}"))?;
         laptop.run(&format!(
             "ldd '{}' | grep -o '/[^ ]*' | tar -chT - | docker import -c 'ENV XDG_DATA_HOME=/var/lib' -c 'WORKDIR {DATA}' \
              -c 'VOLUME {DATA}' -c 'ENTRYPOINT [\"/usr/bin/drydock\"]' - drydock",
             drydock_tests::binary().display()
         ))?;
-        Ok(Some(laptop))
+        Ok(laptop)
     }
 
     /// Copies an image from the machine's own engine.
@@ -150,9 +150,9 @@ impl Laptop {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs dockerd"]
 async fn file_systems_functions_and_builds_work_in_drydocks_own_image() -> Result<()> {
-    let Some(laptop) = Laptop::with_image().await? else { return Ok(()) };
+    let laptop = Laptop::with_image().await?;
     laptop.up(&drydock_tests::binary(), &format!("provided.al2023={IMAGE}")).await?;
 
     let task = laptop.task("subnet-a", "sg-a", Some(&laptop.access_point()?)).await?;
@@ -189,11 +189,11 @@ async fn file_systems_functions_and_builds_work_in_drydocks_own_image() -> Resul
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs docker, dockerd, engines, releases"]
 async fn a_database_and_its_snapshot_are_moved_into_the_volume() -> Result<()> {
-    let Some(release) = releases::all()?.into_iter().find(|release| release.name == RELEASE) else { return Ok(()) };
-    let Some(image) = engines::image() else { return Ok(()) };
-    let Some(laptop) = Laptop::with_image().await? else { return Ok(()) };
+    let release = releases::named(RELEASE)?;
+    let image = engines::image()?;
+    let laptop = Laptop::with_image().await?;
     let folder = tempfile::tempdir_in(stage::scratch())?;
     laptop.load(&image)?;
 
@@ -220,10 +220,10 @@ async fn a_database_and_its_snapshot_are_moved_into_the_volume() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs dockerd, releases"]
 async fn a_file_system_is_moved_only_when_no_task_uses_it() -> Result<()> {
-    let Some(release) = releases::all()?.into_iter().find(|release| release.name == RELEASE) else { return Ok(()) };
-    let Some(laptop) = Laptop::with_image().await? else { return Ok(()) };
+    let release = releases::named(RELEASE)?;
+    let laptop = Laptop::with_image().await?;
     let folder = tempfile::tempdir_in(stage::scratch())?;
     let program = drydock_tests::binary();
     laptop.prepare_for_agent("efs").await?;
@@ -251,9 +251,9 @@ async fn a_file_system_is_moved_only_when_no_task_uses_it() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs dockerd"]
 async fn a_folder_that_only_the_engines_machine_has_outlasts_the_agents_container() -> Result<()> {
-    let Some(laptop) = Laptop::with_image().await? else { return Ok(()) };
+    let laptop = Laptop::with_image().await?;
     laptop.prepare_for_agent("/srv/efs").await?;
     let efs = laptop.access_point()?;
     for round in 1..=2 {

@@ -30,14 +30,9 @@ struct Laptop {
 
 impl Laptop {
     /// Starts the engine that is first in the test's own `PATH`, and gives it the busybox image.
-    async fn start() -> Result<Option<Self>> {
+    async fn start() -> Result<Self> {
         let stage = Stage::share(true).await?;
-        let has_all = ["dockerd", "docker", "curl"].into_iter().all(crate::is_installed) && docker::busybox().is_ok();
-        let machines = if has_all { Machines::start().await? } else { None };
-        let Some(machines) = machines else {
-            drydock_tests::skipped("it needs root, dockerd, docker, curl and busybox");
-            return Ok(None);
-        };
+        let machines = Machines::start().await?;
         let laptop = Self { machines, _stage: stage };
         laptop.machines.write(LAPTOP, Path::new("/etc/docker/daemon.json"), "{}")?;
         let path = std::env::var("PATH")?;
@@ -45,7 +40,7 @@ impl Laptop {
         let image = tempfile::NamedTempFile::new_in(stage::scratch())?;
         std::fs::write(&image, docker::busybox()?)?;
         laptop.until(&format!("docker import - {IMAGE} <'{}'", image.path().display())).await?;
-        Ok(Some(laptop))
+        Ok(laptop)
     }
 
     fn run(&self, line: &str) -> Result<String> {

@@ -72,9 +72,9 @@ async fn pull(laptop: &Laptop) -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs dockerd"]
 async fn registry_logins_are_announced_and_can_be_switched_off() -> Result<()> {
-    let Some(laptop) = Laptop::start().await? else { return Ok(()) };
+    let laptop = Laptop::start().await?;
     let write = |path: &str, text: &str| laptop.machines.write(LAPTOP, Path::new(path), text);
     write("/usr/local/bin/docker-credential-ecr-login", LOGIN_PROGRAM)?;
     write("/usr/local/bin/docker-credential-keychain", LOGIN_PROGRAM)?;
@@ -112,9 +112,9 @@ async fn registry_logins_are_announced_and_can_be_switched_off() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
+#[ignore = "full; needs dockerd"]
 async fn a_target_on_another_machine_gets_no_request_until_it_is_allowed() -> Result<()> {
-    let Some(laptop) = Laptop::start().await? else { return Ok(()) };
+    let laptop = Laptop::start().await?;
     let neighbour = |line| laptop.machines.on(NEIGHBOUR, line)?.ok();
     neighbour("echo legacy >index.html && { busybox httpd -f -vv >requests 2>&1 & }")?;
     laptop.machines.write(LAPTOP, Path::new("stack.yaml"), BALANCER)?;

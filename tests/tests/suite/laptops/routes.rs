@@ -17,8 +17,9 @@ fn fetch(address: &str, seconds: u32) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs dockerd"]
 async fn tasks_start_in_a_home_network_with_a_vpn_and_the_machine_keeps_its_routes() -> Result<()> {
-    let Some(laptop) = Laptop::start().await? else { return Ok(()) };
+    let laptop = Laptop::start().await?;
     for server in &SERVERS[1..] {
         laptop.machines.on(ROUTER, &format!("ip address add {server}/32 dev eth0"))?.ok()?;
     }

@@ -5,8 +5,9 @@ use anyhow::Result;
 use super::{Laptop, UP};
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs dockerd"]
 async fn a_fargate_task_has_the_weight_of_its_size_without_root() -> Result<()> {
-    let Some(laptop) = Laptop::start().await? else { return Ok(()) };
+    let laptop = Laptop::start().await?;
     // The user may not be able to enter the folder of the build.
     laptop.run(&format!(
         "install -d -o 65534 /srv/home && install '{}' /srv/drydock",

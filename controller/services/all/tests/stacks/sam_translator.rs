@@ -9,12 +9,9 @@ use serde_json::{Value, json};
 use super::sam::preview;
 
 #[test]
-#[ignore = "full"]
+#[ignore = "full; needs sam"]
 fn the_results_equal_those_of_the_translator() {
-    let Some(environment) = std::env::var_os("DRYDOCK_TEST_SAM") else {
-        println!("skipped: DRYDOCK_TEST_SAM names no Python environment with aws-sam-translator");
-        return;
-    };
+    let environment = std::env::var_os("DRYDOCK_TEST_SAM").expect("DRYDOCK_TEST_SAM");
     let tests = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../tests");
     let folder =
         std::env::var_os("DRYDOCK_TEST_SAM_TEMPLATES").map_or_else(|| tests.join("templates/sam"), PathBuf::from);

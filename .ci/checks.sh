@@ -1,0 +1,88 @@
+# Sourced by .ci/run: the checks that aren't Rust's tests.
+# shellcheck shell=bash disable=SC2154
+
+first_command() {
+    local words
+    read -ra words < <(sed -n 's/^\$ cargo run -- \(up .*\)$/\1/p' README.md) ||
+        { echo "README.md shows no 'cargo run -- up …'" && return 1; }
+    echo "drydock ${words[*]} --once"
+    mkdir "$scratch/home"
+    HOME=$scratch/home timeout 600 "$program" "${words[@]}" --once --data-dir "$scratch/data"
+}
+
+packages() {
+    # Without these, the scripts would leave a package out and still succeed.
+    { [ "$(id -u)" = 0 ] && [ -S /var/run/docker.sock ] && docker info >/dev/null; } ||
+        { echo "The packages need root and Docker." && return 1; }
+    install_debian_root
+    cli/package/make --program "$program" --quick --out "$scratch/packages" --tag "drydock:ci-$$"
+    cli/package/check "$scratch/packages" "$PWD/$debian_root"
+    docker image rm "drydock:ci-$$"
+    rm -r "$scratch/packages"
+}
+
+plugin() {
+    install_pytest
+    export PATH=$PWD/$plugin_tools/bin:$PATH DRYDOCK_BIN=$program
+    cd clients/python || return
+    pytest --quiet --durations=3
+}
+
+clippy() {
+    # drydock-features has no code, and checking it as a test would check all of AWS's SDK.
+    cargo clippy --quiet --workspace --exclude drydock-features --all-targets --locked "$@" -- -D warnings
+}
+
+# The files of the project. The cache has no repository that git could ask.
+tree_files() {
+    find . \( -path ./target -o -path ./.git -o -path ./drydock-data -o -name __pycache__ \) -prune -o -type f -printf '%P\n' |
+        LC_ALL=C sort
+}
+
+# The digest of the names and contents of the files that are listed on standard input.
+digest() { xargs -d '\n' sha256sum | sha256sum | cut -c 1-16; }
+
+lint_scripts() {
+    local files python sources shell
+    install_plugin_tools
+    command -v shellcheck >/dev/null || install_linters || need_package shellcheck shellcheck
+    PATH=$PWD/$plugin_tools/bin:$PATH
+    files=$(tree_files | grep -vxFf .ci/unlinted)
+    mapfile -t python < <(grep '\.py$' <<<"$files")
+    # sqs_query.py passes the lints, but is older than the rule that source code is typed.
+    mapfile -t sources < <(grep '\.py$' <<<"$files" | grep -vE '(^|/)tests/|^proto/sqs_query')
+    # shellcheck disable=SC2016
+    mapfile -t shell < <(xargs -d '\n' awk 'FILENAME ~ /\.sh$/ || /^#!.*[\/ ](ba)?sh( |$)/ { print FILENAME } { nextfile }' <<<"$files")
+    ruff format --config .ci/ruff.toml --check clients/python .ci
+    ruff check --config .ci/ruff.toml "${python[@]}"
+    mypy --strict --ignore-missing-imports --follow-imports=silent --cache-dir target/clients-cache/mypy "${sources[@]}"
+    shellcheck --external-sources "${shell[@]}"
+    diff <(printf '%s\n' "${all_parts[@]}") <(sed -n 's/^ \{10\}- //p' .github/workflows/full.yml) ||
+        { echo "The workflow needs a job for each part." && return 1; }
+}
+
+dependencies() {
+    local inputs
+    inputs=$(tree_files | grep -E '(deny\.toml|Cargo\.lock|Cargo\.toml)$' | digest)
+    # The result depends on these files alone, and cargo-deny may take minutes to build.
+    if [ -e "target/dependencies-$inputs" ]; then
+        echo "unchanged since they passed"
+        return
+    fi
+    need_cargo_tool cargo-deny 0.19.0
+    cargo deny --log-level error --locked check bans licenses sources
+    touch "target/dependencies-$inputs"
+}
+
+all_lints() {
+    cargo fmt --all --check
+    install_linters
+    actionlint .github/workflows/*.yml
+    lint_scripts
+    dependencies
+    clippy --all-features
+    # With the examples, dependencies have the features that they had for clippy, and aren't checked again.
+    RUSTDOCFLAGS="-D warnings" cargo doc --quiet --workspace --no-deps --lib --bins --examples --locked
+    # The packaged program must compile without the tests' features.
+    cargo check --quiet --locked --no-default-features
+}

@@ -1,0 +1,74 @@
+# Sourced by .ci/run: what a test may declare as `#[ignore = "needs NAME"]`, and the variables by which it finds those things.
+# has_NAME says whether a need is met. If it isn't, install_NAME of tools.sh is tried.
+# shellcheck shell=bash disable=SC2154
+
+shared=$(dirname "$checkout")/shared
+export DRYDOCK_TEST_DEFINITIONS=$shared/task-definitions DRYDOCK_TEST_OUTCOMES=$PWD/tests/definitions.txt
+export DRYDOCK_TEST_STACKS=$shared/stacks DRYDOCK_TEST_RELEASED=$shared/released
+export DRYDOCK_TEST_STACK=${DRYDOCK_TEST_STACK:-$(git -C "$checkout" rev-parse HEAD 2>/dev/null || echo tf-web-public)}
+export DRYDOCK_TEST_PYTHON=$PWD/$plugin_tools/bin/python DRYDOCK_TEST_CDK=$PWD/$cdk/bin/python DRYDOCK_TEST_SAM=$PWD/$sam
+export DRYDOCK_TEST_PROVIDERS=$PWD/$terraform/plugins DRYDOCK_TEST_OPENTOFU=$PWD/$opentofu DRYDOCK_TEST_ENGINES=$engines_image
+export DRYDOCK_TEST_GO_CLIENT=$PWD/$go_client/client DRYDOCK_TEST_AWS2=$PWD/$aws2/bin/aws
+export PATH=$PWD/$compose/bin:$PWD/$terraform/bin:$PWD/$aws_clients/bin:$PATH
+PATH+=:$PWD/$deploy_tools/bin:$PWD/$prometheus/bin:$PWD/$session_plugin/bin:$PWD/$linters/bin:$PWD/target/cargo-deny/bin
+PATH+=:$PWD/target/cargo-nextest/bin
+
+# The gate uses these if they are there, but they are too large to install for one test.
+left_to_full_run=(chromium)
+
+# Inputs that lie beside the checkout.
+has_definitions() { [ -d "$DRYDOCK_TEST_DEFINITIONS" ]; }
+has_stacks() { [ -d "$DRYDOCK_TEST_STACKS" ]; }
+has_releases() { [ -d "$DRYDOCK_TEST_RELEASED" ] && type xz curl && has_boto3 && has_faketime; }
+
+# Rights.
+has_root() { unshare --mount --net --pid --fork ip link set lo up; }
+has_namespaces() { has_root || unshare --map-root-user --net true; }
+has_open_files() { [ "$(ulimit -Hn)" = unlimited ] || [ "$(ulimit -Hn)" -ge 12000 ]; }
+# A privileged container gets all capabilities, which a sandbox may lack.
+has_privileged() { (("0x$(sed -n 's/^CapBnd:\t//p' /proc/self/status)" == (2 << $(</proc/sys/kernel/cap_last_cap)) - 1)); }
+
+# The machine's engine, engines that a test starts itself, and the images of databases and functions.
+has_docker() { docker info && type busybox setpriv; }
+has_dockerd() { has_root && type dockerd docker busybox curl; }
+has_engines() { docker image inspect "$engines_image"{,-mysql,-node} && is_installed target/engines "$(engines_digest)"; }
+
+# Programs in any version.
+has_aws() { aws --version; }
+has_boto3() { python3 -c 'import boto3; from botocore.parsers import RpcV2CBORParser'; }
+has_chromium() { chromium --version; }
+has_curl() { type curl; }
+has_faketime() { [ -e "/usr/lib/$(uname -m)-linux-gnu/faketime/libfaketimeMT.so.1" ]; }
+has_moto() { python3 -c 'import moto.server'; }
+has_prometheus() { type prometheus; }
+has_session_plugin() { type session-manager-plugin; }
+has_taskset() { type taskset; }
+has_tcpdump() { type tcpdump; }
+has_wireguard() { type wg wireguard-go && [ -e /dev/net/tun ]; }
+
+# Programs in the versions that tools.sh names.
+has_aws2() { [ -x "$DRYDOCK_TEST_AWS2" ]; }
+has_cdk() { type node && is_installed "$cdk" "${cdk_packages[@]}" && is_installed "$cdk/aws-cdk" "$cdk_command"; }
+has_compose() { [ -x "$compose/bin/docker-compose" ]; }
+has_deployers() { is_installed "$deploy_tools" "${deploy_packages[@]}"; }
+has_go() { is_installed "$go_client" "$(sha256sum tests/clients/laptop/go/main.go)"; }
+has_opentofu() { is_installed "$opentofu" "${opentofu_packages[@]}"; }
+# The plugin comes from this tree, so each run installs it again.
+has_pytest() { [ -e "$scratch/plugin-installed" ]; }
+has_sam() { is_installed "$sam" "${sam_packages[@]}"; }
+has_terraform() { is_installed "$terraform" "${terraform_packages[@]}"; }
+
+is_met() { "has_${1//-/_}" &>/dev/null; }
+
+# Tries to meet a need. A failed installation leaves it unmet.
+provide() {
+    local install=install_${1//-/_}
+    [[ $mode != gate || " ${left_to_full_run[*]} " != *" $1 "* ]] || return 0
+    if declare -F "$install" >/dev/null && ! is_met "$1"; then
+        echo "Installing $1"
+        # On the left of `||`, the function itself would go on after an error.
+        "$install" &
+        wait $! || echo "The installation of $1 has failed."
+        hash -r
+    fi
+}

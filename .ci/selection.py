@@ -1,0 +1,177 @@
+"""Read what the built tests declare, and choose the tests of a run.
+
+A test's declaration is the reason of its `#[ignore]`, such as `full; needs aws, docker`. `cargo test` therefore leaves
+the test out and says why, and nothing has to decide at run time whether to skip it.
+"""
+
+import argparse
+import json
+import re
+import subprocess
+import sys
+from dataclasses import asdict, dataclass
+from pathlib import Path
+
+DECLARATION = re.compile(r"full|(?:full; )?needs (?P<needs>[a-z0-9-]+(?:, [a-z0-9-]+)*)")
+# Such a test only prints a report for whoever asks for it.
+REPORT = "report: "
+# The first row with one of a test's needs names its part.
+PARTS_BY_NEED = {
+    "opentofu": "opentofu",
+    "cdk": "cdk",
+    "sam": "cdk",
+    "terraform": "terraform",
+    "releases": "releases",
+    "engines": "data",
+    "dockerd": "machines",
+    "docker": "docker",
+}
+MANUAL_MODULES = ("documents::", "operations::")
+PROGRAMS_WITH_PROCESSES = {"drydock-tests::suite", "drydock-cli::cli", "drydock-controller::controller"}
+# Tests of containers take turns on a lock. In a group, they wait without occupying a thread.
+NEXTEST_SETTINGS = """\
+[test-groups]
+engine = {{ max-threads = 1 }}
+
+[profile.default]
+default-filter = "{all}"
+fail-fast = false
+failure-output = "final"
+slow-timeout = {{ period = "5m", terminate-after = 6 }}
+
+[[profile.default.overrides]]
+filter = "{with_engine}"
+test-group = "engine"
+priority = 1
+"""
+
+
+@dataclass
+class Test:
+    """One test, with its declaration."""
+
+    program: str
+    name: str
+    is_full: bool
+    needs: list[str]
+
+    @property
+    def uses_engine(self) -> bool:
+        """Whether it runs containers."""
+        return "docker" in self.needs or "dockerd" in self.needs
+
+    @property
+    def part(self) -> str:
+        """The part of the full run that has this test."""
+        if not self.is_full and not self.needs:
+            return "quick"
+        if self.name.startswith(MANUAL_MODULES):
+            return "manual"
+        for need, part in PARTS_BY_NEED.items():
+            if need in self.needs:
+                return part
+        if self.needs:
+            return "clients"
+        return "processes" if self.program in PROGRAMS_WITH_PROCESSES else "simulation"
+
+
+def output_of(*command: str) -> str:
+    """Run a command that must succeed."""
+    return subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True).stdout
+
+
+def read_program(program: str, path: str, known_needs: set[str]) -> list[Test]:
+    """List a program's tests. A wrong declaration ends the run, because no part might ever run that test."""
+    listed = re.compile(r"^(\S+): test$", re.MULTILINE)
+    names = listed.findall(output_of(path, "--list"))
+    ignored = listed.findall(output_of(path, "--list", "--ignored"))
+    tests = [Test(program, name, is_full=False, needs=[]) for name in names if name not in ignored]
+    if not ignored:
+        return tests
+    # Only a run prints the reasons. This one has only ignored tests, so it starts none.
+    printed = output_of(path, "--exact", *ignored)
+    reasons = dict(re.findall(r"^test (\S+) .* ignored, (.*)$", printed, re.MULTILINE))
+    for name in ignored:
+        reason = reasons.get(name, "")
+        if reason.startswith(REPORT):
+            continue
+        declaration = DECLARATION.fullmatch(reason)
+        if declaration is None:
+            sys.exit(f"{name} is ignored with {reason!r}. Write 'full', 'needs a, b' or 'full; needs a, b'.")
+        needs = declaration["needs"].split(", ") if declaration["needs"] else []
+        if unknown := set(needs) - known_needs:
+            sys.exit(f"{name} needs {', '.join(sorted(unknown))}, which .ci/needs.sh doesn't know.")
+        tests.append(Test(program, name, reason.startswith("full"), needs))
+    return tests
+
+
+def read(folder: Path, known_needs: set[str]) -> None:
+    """Write the catalog of the programs in nextest's list."""
+    tests = []
+    for program, binary in json.loads((folder / "binaries.json").read_text())["rust-binaries"].items():
+        tests += read_program(program, binary["binary-path"], known_needs)
+    (folder / "catalog.json").write_text(json.dumps([asdict(test) for test in tests]))
+
+
+def is_selected(test: Test, options: argparse.Namespace) -> bool:
+    """Whether the command line asks for a test."""
+    if options.gate:
+        return bool(test.needs) and not test.is_full
+    if options.engine:
+        return test.uses_engine and test.part != "cdk"
+    if options.part:
+        return bool(test.part == options.part)
+    return options.name in test.name
+
+
+def filterset(tests: list[Test]) -> str:
+    """Name exactly these tests in nextest's language."""
+    names: dict[str, list[str]] = {}
+    for test in tests:
+        names.setdefault(test.program, []).append(test.name)
+    terms = [f"(binary_id(={program}) & test(/^({'|'.join(own)})$/))" for program, own in names.items()]
+    return " | ".join(terms) or "none()"
+
+
+def plan(folder: Path, tests: list[Test], unmet: set[str]) -> int:
+    """Write nextest's settings for the tests that can run, and return their number. List the others."""
+    runnable = []
+    with (folder / "unmet").open("a") as left_out:
+        for test in tests:
+            if missing := unmet.intersection(test.needs):
+                print(f"{test.name} needs {', '.join(sorted(missing))}", file=left_out)
+            else:
+                runnable.append(test)
+    with_engine = [test for test in runnable if test.uses_engine]
+    settings = NEXTEST_SETTINGS.format(all=filterset(runnable), with_engine=filterset(with_engine))
+    (folder / "nextest.toml").write_text(settings)
+    return len(runnable)
+
+
+def main() -> None:
+    """Carry out one step for tests.sh."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("folder", type=Path, help="the run's temporary folder")
+    parser.add_argument("step", choices=["read", "needs", "plan"])
+    parser.add_argument("needs", nargs="*", help="the known needs for `read`, and the unmet ones for `plan`")
+    selection = parser.add_mutually_exclusive_group()
+    selection.add_argument("--gate", action="store_true", help="the gate's tests that `cargo test` leaves out")
+    selection.add_argument("--engine", action="store_true", help="the tests that depend on Docker's behaviour")
+    selection.add_argument("--part", help="the tests of a part")
+    selection.add_argument("--name", default="", help="the tests whose names contain this text")
+    options = parser.parse_args()
+    if options.step == "read":
+        read(options.folder, set(options.needs))
+        return
+    catalog = [Test(**fields) for fields in json.loads((options.folder / "catalog.json").read_text())]
+    tests = [test for test in catalog if is_selected(test, options)]
+    if not tests:
+        sys.exit("No test matches.")
+    if options.step == "needs":
+        print(*sorted({need for test in tests for need in test.needs}))
+    else:
+        print(plan(options.folder, tests, set(options.needs)))
+
+
+if __name__ == "__main__":
+    main()

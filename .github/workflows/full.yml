@@ -1,0 +1,42 @@
+name: Full run
+
+on: workflow_dispatch
+
+permissions:
+  contents: read
+
+jobs:
+  part:
+    strategy:
+      fail-fast: false
+      matrix:
+        part:
+          - lints
+          - macos
+          - packages
+          - quick
+          - simulation
+          - processes
+          - clients
+          - docker
+          - machines
+          - data
+          - releases
+          - terraform
+          - opentofu
+          - cdk
+          - manual
+          - sdk
+          - current-engine
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v2
+      - run: rustup toolchain install
+      # Root installs Debian's packages, and makes the tests' namespaces.
+      - run: sudo --preserve-env env "PATH=$PATH" .ci/run --full "$PART"
+        env:
+          PART: ${{ matrix.part }}
