@@ -98,6 +98,7 @@ mod stack_answers;
 mod stack_commands;
 mod stacks;
 mod standstill;
+mod stored_data;
 mod stores;
 mod streams;
 mod survival;
