@@ -5,7 +5,7 @@
 # shellcheck shell=bash
 
 # Cargo never removes outdated files, so a target folder of more than this many GiB is deleted.
-target_max_gib=15
+target_max_gib=40
 
 # Changes to the copy, unless there can be no cache. The lock is file descriptor 8, and lasts as long as the run.
 enter_cache() {
@@ -18,9 +18,10 @@ enter_cache() {
     fi
     exec 8>"$cache/lock"
     flock --nonblock 8 || { echo "Waiting for another run that uses $cache" && flock 8; }
+    # The cache keeps the settings for editing once it has them, because a fresh clone would otherwise rebuild every crate.
     # The last pattern is for a cache that lies inside the checkout.
     rsync --recursive --links --perms --checksum --delete --force --exclude=/target --exclude=/.git --exclude=/drydock-data \
-        --filter='-p __pycache__' --exclude="${cache#"$(pwd -P)"}" ./ "$cache/tree/"
+        --filter='P /.cargo/config.toml' --filter='-p __pycache__' --exclude="${cache#"$(pwd -P)"}" ./ "$cache/tree/"
     cd "$cache/tree" || exit
     # Interrupted runs leave the folders of their tests behind.
     rm -rf --one-file-system target/tmp
