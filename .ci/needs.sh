@@ -8,7 +8,7 @@ export DRYDOCK_TEST_STACKS=$shared/stacks DRYDOCK_TEST_RELEASED=$shared/released
 export DRYDOCK_TEST_STACK=${DRYDOCK_TEST_STACK:-$(git -C "$checkout" rev-parse HEAD 2>/dev/null || echo tf-web-public)}
 export DRYDOCK_TEST_PYTHON=$PWD/$plugin_tools/bin/python DRYDOCK_TEST_CDK=$PWD/$cdk/bin/python DRYDOCK_TEST_SAM=$PWD/$sam
 export DRYDOCK_TEST_PROVIDERS=$PWD/$terraform/plugins DRYDOCK_TEST_OPENTOFU=$PWD/$opentofu DRYDOCK_TEST_ENGINES=$engines_image
-export DRYDOCK_TEST_GO_CLIENT=$PWD/$go_client/client DRYDOCK_TEST_AWS2=$PWD/$aws2/bin/aws
+export DRYDOCK_TEST_GO_CLIENT=$PWD/$go_client/client DRYDOCK_TEST_AWS2=$PWD/$aws2/bin/aws TEST_IMAGES=$PWD/$engines/images.tar
 export PATH=$PWD/$compose/bin:$PWD/$terraform/bin:$PWD/$aws_clients/bin:$PATH
 PATH+=:$PWD/$deploy_tools/bin:$PWD/$prometheus/bin:$PWD/$session_plugin/bin:$PWD/$linters/bin:$PWD/target/cargo-deny/bin
 PATH+=:$PWD/target/cargo-nextest/bin
@@ -25,13 +25,12 @@ has_releases() { [ -d "$DRYDOCK_TEST_RELEASED" ] && type xz curl && has_boto3 &&
 has_root() { unshare --mount --net --pid --fork ip link set lo up; }
 has_namespaces() { has_root || unshare --map-root-user --net true; }
 has_open_files() { [ "$(ulimit -Hn)" = unlimited ] || [ "$(ulimit -Hn)" -ge 12000 ]; }
-# A privileged container gets all capabilities, which a sandbox may lack.
-has_privileged() { (("0x$(sed -n 's/^CapBnd:\t//p' /proc/self/status)" == (2 << $(</proc/sys/kernel/cap_last_cap)) - 1)); }
 
-# The machine's engine, engines that a test starts itself, and the images of databases and functions.
-has_docker() { docker info && type busybox setpriv; }
+# Any engine, the means to start private ones, the newest engine, and the images of databases and functions.
+has_docker() { { has_dockerd || docker info; } && type busybox setpriv; }
 has_dockerd() { has_root && type dockerd docker busybox curl; }
-has_engines() { docker image inspect "$engines_image"{,-mysql,-node} && is_installed target/engines "$(engines_digest)"; }
+has_current_docker() { has_dockerd && [ -e "$scratch/current-docker-installed" ]; }
+has_engines() { is_installed "$engines" "$(engines_digest)"; }
 
 # Programs in any version.
 has_aws() { aws --version; }

@@ -19,21 +19,13 @@ run_part() {
     sdk) cargo test --workspace --all-features --locked --test sdk 2>&1 | record_tests ;;
     current-engine)
         build_tests
-        install_current_docker
-        test_wrapper=on_current_docker run_selection --engine
+        run_selection --current-engine
         ;;
     *)
         build_tests
         run_selection --part "$1"
         ;;
     esac
-}
-
-on_current_docker() {
-    # Without a tag, this saves the image's variants too.
-    docker save --output "$scratch/engines.tar" "${engines_image%:*}" || return
-    # shellcheck disable=SC2016
-    .ci/with-engine "$current_docker" sh -ec 'docker load --quiet --input "$0"; exec "$@"' "$scratch/engines.tar" "$@"
 }
 
 # run_and_record PART FILE: only a part that has passed leaves the file, which has its tests' counts.

@@ -17,6 +17,7 @@ DECLARATION = re.compile(r"full|(?:full; )?needs (?P<needs>[a-z0-9-]+(?:, [a-z0-
 REPORT = "report: "
 # The first row with one of a test's needs names its part.
 PARTS_BY_NEED = {
+    "current-docker": "current-engine",
     "opentofu": "opentofu",
     "cdk": "cdk",
     "sam": "cdk",
@@ -28,10 +29,10 @@ PARTS_BY_NEED = {
 }
 MANUAL_MODULES = ("documents::", "operations::")
 PROGRAMS_WITH_PROCESSES = {"drydock-tests::suite", "drydock-cli::cli", "drydock-controller::controller"}
-# Tests of containers take turns on a lock. In a group, they wait without occupying a thread.
+# run-test gives each slot of this group an engine.
 NEXTEST_SETTINGS = """\
 [test-groups]
-engine = {{ max-threads = 1 }}
+engine = {{ max-threads = {engines} }}
 
 [profile.default]
 default-filter = "{all}"
@@ -42,8 +43,15 @@ slow-timeout = {{ period = "5m", terminate-after = 6 }}
 [[profile.default.overrides]]
 filter = "{with_engine}"
 test-group = "engine"
-priority = 1
 """
+# Tests that took longer than these seconds last time start first, so that a run doesn't end with one of them alone.
+SECONDS_BY_PRIORITY = {3: 240, 2: 120, 1: 60}
+PRIORITY = """
+[[profile.default.overrides]]
+filter = "{tests}"
+priority = {priority}
+"""
+COSTS = Path("target/test-costs.txt")
 
 
 @dataclass
@@ -105,11 +113,13 @@ def read_program(program: str, path: str, known_needs: set[str]) -> list[Test]:
     return tests
 
 
-def read(folder: Path, known_needs: set[str]) -> None:
+def read(folder: Path, known_needs: set[str], known_parts: set[str]) -> None:
     """Write the catalog of the programs in nextest's list."""
     tests = []
     for program, binary in json.loads((folder / "binaries.json").read_text())["rust-binaries"].items():
         tests += read_program(program, binary["binary-path"], known_needs)
+    if unknown := {test.part for test in tests} - known_parts:
+        sys.exit(f"Tests belong to {', '.join(sorted(unknown))}, which .ci/parts.sh would never run.")
     (folder / "catalog.json").write_text(json.dumps([asdict(test) for test in tests]))
 
 
@@ -117,7 +127,7 @@ def is_selected(test: Test, options: argparse.Namespace) -> bool:
     """Whether the command line asks for a test."""
     if options.gate:
         return bool(test.needs) and not test.is_full
-    if options.engine:
+    if options.current_engine:
         return test.uses_engine and test.part != "cdk"
     if options.part:
         return bool(test.part == options.part)
@@ -133,7 +143,18 @@ def filterset(tests: list[Test]) -> str:
     return " | ".join(terms) or "none()"
 
 
-def plan(folder: Path, tests: list[Test], unmet: set[str]) -> int:
+def priorities(tests: list[Test]) -> str:
+    """Write nextest's settings for the order of the tests."""
+    rows = [line.split() for line in COSTS.read_text().splitlines()] if COSTS.exists() else []
+    elapsed = {name: float(seconds) for _, seconds, _, name in rows}
+    settings = ""
+    for priority, seconds in SECONDS_BY_PRIORITY.items():
+        slow = [test for test in tests if elapsed.get(test.name, 0) > seconds]
+        settings += PRIORITY.format(tests=filterset(slow), priority=priority)
+    return settings
+
+
+def plan(folder: Path, tests: list[Test], unmet: set[str], has_private_engines: bool) -> int:
     """Write nextest's settings for the tests that can run, and return their number. List the others."""
     runnable = []
     with (folder / "unmet").open("a") as left_out:
@@ -142,9 +163,12 @@ def plan(folder: Path, tests: list[Test], unmet: set[str]) -> int:
                 print(f"{test.name} needs {', '.join(sorted(missing))}", file=left_out)
             else:
                 runnable.append(test)
-    with_engine = [test for test in runnable if test.uses_engine]
-    settings = NEXTEST_SETTINGS.format(all=filterset(runnable), with_engine=filterset(with_engine))
-    (folder / "nextest.toml").write_text(settings)
+    # A private engine comes with a network namespace, which also keeps other people's tools away from the internet.
+    with_engine = [test for test in runnable if (test.needs if has_private_engines else test.uses_engine)]
+    engines = max(1, len(with_engine)) if has_private_engines else 1
+    settings = NEXTEST_SETTINGS.format(all=filterset(runnable), with_engine=filterset(with_engine), engines=engines)
+    (folder / "with-images").write_text("".join(f"{test.name}\n" for test in runnable if "engines" in test.needs))
+    (folder / "nextest.toml").write_text(settings + priorities(runnable))
     return len(runnable)
 
 
@@ -154,14 +178,16 @@ def main() -> None:
     parser.add_argument("folder", type=Path, help="the run's temporary folder")
     parser.add_argument("step", choices=["read", "needs", "plan"])
     parser.add_argument("needs", nargs="*", help="the known needs for `read`, and the unmet ones for `plan`")
+    parser.add_argument("--parts", nargs="*", default=[], help="the known parts, for `read`")
+    parser.add_argument("--private-engines", action="store_true", help="tests of containers may run side by side")
     selection = parser.add_mutually_exclusive_group()
     selection.add_argument("--gate", action="store_true", help="the gate's tests that `cargo test` leaves out")
-    selection.add_argument("--engine", action="store_true", help="the tests that depend on Docker's behaviour")
+    selection.add_argument("--current-engine", action="store_true", help="the tests that depend on Docker's behaviour")
     selection.add_argument("--part", help="the tests of a part")
     selection.add_argument("--name", default="", help="the tests whose names contain this text")
     options = parser.parse_args()
     if options.step == "read":
-        read(options.folder, set(options.needs))
+        read(options.folder, set(options.needs), set(options.parts))
         return
     catalog = [Test(**fields) for fields in json.loads((options.folder / "catalog.json").read_text())]
     tests = [test for test in catalog if is_selected(test, options)]
@@ -170,7 +196,7 @@ def main() -> None:
     if options.step == "needs":
         print(*sorted({need for test in tests for need in test.needs}))
     else:
-        print(plan(options.folder, tests, set(options.needs)))
+        print(plan(options.folder, tests, set(options.needs), options.private_engines))
 
 
 if __name__ == "__main__":

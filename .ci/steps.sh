@@ -13,7 +13,7 @@ exec 9<>"$scratch/first-test"
 strictly() { (set -e && "$@"); }
 
 # attempt NAME COMMAND…: runs the command in a subshell, and records its elapsed time and processor time, even if it fails.
-# The subshell holds the cache's lock, but programs don't inherit it: a process that a test leaves behind must not block later runs.
+# The command inherits neither the engines' lifeline nor the cache's lock, so a process that a test leaves behind keeps neither.
 attempt() {
     local name=$1 status
     shift
@@ -21,7 +21,7 @@ attempt() {
     set +e
     (
         TIMEFORMAT="%R %U %S $name"
-        { time strictly "$@" 2>&3 3>&- 8>&-; } 3>&2 2>>"$scratch/steps"
+        { time strictly "$@" 2>&3 3>&- 7>&- 8>&-; } 3>&2 2>>"$scratch/steps"
     )
     status=$?
     set -e
@@ -128,6 +128,7 @@ finish() {
     set +e
     # shellcheck disable=SC2046
     kill $(descendants $$) 2>/dev/null
+    stop_engines
     [ ! -e "$scratch/steps" ] || report
     echo
     if [ -e "$scratch/passed" ]; then

@@ -33,7 +33,8 @@ session_plugin=target/session-plugin
 compose=target/compose
 # The Debian package is installed here. It has this machine's release, whose glibc the program was linked with.
 debian_root=target/debian-root
-# The image with the engines of databases and caches.
+# The image with the engines of databases and caches, and the folder in which it is saved.
+engines=target/engines
 engines_image=drydock-engines:test
 # The newest Docker engine that Debian has. Its packages are only unpacked, and it uses the machine's runc.
 current_docker=target/current-docker
@@ -136,16 +137,22 @@ install_debian_root() {
     touch "$debian_root.complete"
 }
 
-engines_digest() { tree_files | grep ^tests/engines/ | digest; }
+engines_digest() { tree_files | grep -E '^tests/engines/|^examples/shop/app/shop.py$' | digest; }
 
 install_engines() {
-    docker info >/dev/null
     install_cdk
     need_package debootstrap debootstrap
+    mkdir -p "$engines" "$scratch/engines-installed"
+    start_engine "$scratch/engines-installed/0"
+    # The scripts download packages, so they run outside the engine's namespaces.
+    local files
+    files=/proc/$(<"$scratch/engines-installed/0.pid")/root
+    export DOCKER_HOST=unix://$files/run/docker.sock
     tests/engines/make-image target/engines-root $engines_image
     tests/engines/make-node-image target/node-root $engines_image "$cdk/aws-cdk"
-    mkdir -p target/engines
-    engines_digest >target/engines/complete
+    # Without a tag, this saves the image's variants too.
+    docker save --output "$TEST_IMAGES" "${engines_image%:*}"
+    engines_digest >"$engines/complete"
 }
 
 # apt-get for Debian unstable. Package lists of its own keep that release out of the machine's installations.
@@ -174,7 +181,13 @@ install_go() {
     sha256sum $source >"$go_client/complete"
 }
 
+# Each run looks for a newer version.
 install_current_docker() {
+    unpack_current_docker
+    touch "$scratch/current-docker-installed"
+}
+
+unpack_current_docker() {
     local lists=$scratch/unstable files package
     files=$(unstable download --print-uris docker.io containerd | cut -d ' ' -f 2)
     ! is_installed "$current_docker" "$files" || return 0

@@ -569,8 +569,9 @@ async fn what_cannot_be_done_fails_with_its_reason() {
     sweep(&runtime, &[&task]).await;
 }
 
+/// Older engines give such a container every capability, and fail on a machine that lacks one of them.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs docker, privileged"]
+#[ignore = "full; needs current-docker, docker"]
 async fn a_privileged_container_may_administer_the_system() {
     let runtime = runtime("privileged").await;
     let script = "all=0x$(busybox awk '/CapEff/ {print $2}' /proc/self/status); echo $(( all >> 21 & 1 ))";

@@ -1,6 +1,6 @@
 """The time from a saved file to the new response, under `drydock dev` and `docker compose watch`.
 
-Usage: .ci/with-engine target/current-docker python3 tests/benches/saved_file.py PROGRAM
+Usage: .ci/with-engine --packages target/current-docker python3 tests/benches/saved_file.py PROGRAM
 It needs the default ports, a static busybox, and Compose with buildx as Docker's plugins.
 """
 

@@ -1,7 +1,11 @@
 //! Who runs processes beside whom: most tests wait most of the time, and share the machine. Those that measure gaps or memory have it
 //! alone, and one at a time uses the Docker engine. The locks are files, since some test runners give each test a process of its own.
+//!
+//! Each network namespace has its own locks. A test that `.ci/run` gives a private engine shares neither ports nor containers, so it
+//! waits for nobody.
 
 use std::fs::File;
+use std::os::unix::fs::MetadataExt as _;
 use std::path::PathBuf;
 
 use anyhow::{Context as _, Result};
@@ -34,7 +38,8 @@ impl Stage {
 }
 
 async fn locked(name: &str, lock: fn(&File) -> std::io::Result<()>) -> Result<File> {
-    let path = scratch().join(name);
+    let network = std::fs::metadata("/proc/self/ns/net").context("the network namespace")?.ino();
+    let path = scratch().join(format!("{network}-{name}"));
     let file = File::options().create(true).append(true).open(&path).with_context(|| path.display().to_string())?;
     Ok(tokio::task::spawn_blocking(move || lock(&file).map(|()| file)).await??)
 }
