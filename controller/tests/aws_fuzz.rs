@@ -2,7 +2,7 @@
 //! bytes. Each gets a clean answer; those that are refused change nothing; nothing leaks, nothing panics.
 //!
 //! Half of them are the same in every run, the others come from a seed that is printed: `DRYDOCK_TEST_FUZZ_SEED` repeats it,
-//! and `DRYDOCK_TEST_FUZZ_REQUESTS` says how many there are.
+//! and `DRYDOCK_TEST_FUZZ_REQUESTS` says how many there are. The quick test sends only the first of the fixed ones.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::print_stdout, clippy::indexing_slicing, missing_docs)]
 
 use std::collections::BTreeMap;
@@ -25,6 +25,8 @@ use crate::fuzz::spoil::{Random, Spoilt, request, spoilt};
 const FIXED: u64 = 20_141_113;
 /// Requests, both halves together.
 const REQUESTS: usize = 10_000;
+/// Requests of the quick test.
+const REQUESTS_QUICK: usize = 1_000;
 /// Requests between two looks at the state.
 const CHUNK: usize = 250;
 /// Requests at once.
@@ -327,6 +329,21 @@ async fn changes_nothing(address: &str, chunk: Vec<Spoilt>) -> usize {
 
 #[test]
 fn malformed_requests_get_clean_errors_and_change_nothing() {
+    run(&[FIXED], REQUESTS_QUICK);
+}
+
+#[test]
+#[ignore = "full"]
+fn many_malformed_requests_do_so_too() {
+    let number = |name: &str| std::env::var(name).ok().and_then(|value| value.parse::<u64>().ok());
+    let fresh = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().subsec_nanos();
+    let fresh = number("DRYDOCK_TEST_FUZZ_SEED").unwrap_or_else(|| u64::from(fresh));
+    let count = number("DRYDOCK_TEST_FUZZ_REQUESTS").map_or(REQUESTS, |count| usize::try_from(count).unwrap());
+    println!("{count} requests; DRYDOCK_TEST_FUZZ_SEED={fresh}");
+    run(&[FIXED, fresh], count);
+}
+
+fn run(seeds: &[u64], count: usize) {
     let said = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
         if std::thread::current().name() == Some(THREADS) {
@@ -336,15 +353,10 @@ fn malformed_requests_get_clean_errors_and_change_nothing() {
     }));
     let runtime =
         tokio::runtime::Builder::new_multi_thread().worker_threads(2).thread_name(THREADS).enable_all().build();
-    runtime.unwrap().block_on(fuzz());
+    runtime.unwrap().block_on(fuzz(seeds, count));
 }
 
-async fn fuzz() {
-    let number = |name: &str| std::env::var(name).ok().and_then(|value| value.parse::<u64>().ok());
-    let fresh = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().subsec_nanos();
-    let fresh = number("DRYDOCK_TEST_FUZZ_SEED").unwrap_or_else(|| u64::from(fresh));
-    let count = number("DRYDOCK_TEST_FUZZ_REQUESTS").map_or(REQUESTS, |count| usize::try_from(count).unwrap());
-    println!("{count} requests; DRYDOCK_TEST_FUZZ_SEED={fresh}");
+async fn fuzz(seeds: &[u64], count: usize) {
     let cluster = Cluster::start(1).await;
     let address = cluster.members[0].aws.clone();
     prepared(&address, "none").await;
@@ -359,9 +371,9 @@ async fn fuzz() {
     .await;
     let before = resident();
     let mut accepted = 0;
-    for seed in [FIXED, fresh] {
+    for &seed in seeds {
         let mut random = Random(seed);
-        for _ in 0..count.div_ceil(2 * CHUNK) {
+        for _ in 0..count.div_ceil(seeds.len() * CHUNK) {
             let ids = prepared(&address, &instance).await;
             let seeds = ids.iter().fold(SEEDS.to_owned(), |text, (name, id)| text.replace(name, id));
             let seeds: Vec<(&str, Value)> = seeds

@@ -8,7 +8,7 @@ use crate::support::clients::{client, run, says, terraform};
 use crate::support::{Cluster, eventually};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs aws"]
+#[ignore = "full; needs aws"]
 async fn the_aws_cli_finds_the_network_and_is_refused_in_aws_s_words() {
     let cluster = Cluster::start(1).await;
     let endpoint = format!("http://{}", cluster.members[0].aws);

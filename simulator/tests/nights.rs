@@ -99,6 +99,7 @@ fn a_fifo_queue_keeps_its_messages_and_their_order_through_bad_nights() {
 }
 
 #[test]
+#[ignore = "full"]
 fn hundreds_of_machines_get_over_their_night() {
     let plan = Plan { agents: 200, bad_every: 3_000, ..Plan::of(&mut Random::new(1)) };
     let figures =

@@ -346,6 +346,7 @@ fn another_controllers(disk: &Path) {
 
 /// Two of three are enough, and the third is made anew: whoever runs `up` has no other hand to do it with.
 #[test]
+#[ignore = "full"]
 fn a_controller_that_lost_its_disk_is_replaced() {
     let (_keep, folder) = folder();
     let mut up = Up::start(&folder, &["--api-port", "0", "--instances", "0"]);

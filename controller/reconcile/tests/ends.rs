@@ -18,6 +18,8 @@ use proptest::prelude::ProptestConfig;
 
 /// Histories that are looked at; PROPTEST_CASES asks for another number of them.
 const HISTORIES: u64 = 400;
+/// The histories of the quick test.
+const HISTORIES_QUICK: u64 = 50;
 
 const HOUR: u64 = 3_600_000;
 const DAY: u64 = 24 * HOUR;
@@ -136,9 +138,18 @@ fn all_has_ended(world: &World, after: After) {
 
 #[test]
 fn every_deployment_and_every_task_ends() {
-    let worlds = [World::new(), with_providers(World::new())];
+    play_histories(HISTORIES_QUICK);
+}
+
+#[test]
+#[ignore = "full"]
+fn every_deployment_and_every_task_ends_in_many_histories() {
     let cases = u64::from(ProptestConfig::default().cases);
-    let count = if cases == 256 { HISTORIES } else { cases };
+    play_histories(if cases == 256 { HISTORIES } else { cases });
+}
+
+fn play_histories(count: u64) {
+    let worlds = [World::new(), with_providers(World::new())];
     let mut tally = Tally::new();
     for number in 0..count {
         play(number, &worlds, &mut tally);

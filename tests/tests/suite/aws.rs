@@ -60,7 +60,7 @@ impl Aws<'_> {
 
 /// From a cluster to a rollback, as somebody would type it. The waiters are botocore's own.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs aws"]
+#[ignore = "full; needs aws"]
 async fn the_aws_cli_walks_from_a_cluster_to_a_rollback() -> Result<()> {
     let cluster = Cluster::start(Options { instances: 3, healthy_after_ms: 200, ..Options::default() }).await?;
     let mut aws = Aws { cluster: &cluster, turn: 0 };

@@ -129,6 +129,7 @@ async fn nothing_acknowledged_is_lost(objects: usize, layers: u8) -> Result<()> 
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
 async fn blobs_survive_the_replacement_of_all_controllers_and_a_restore() -> Result<()> {
     nothing_acknowledged_is_lost(100, 2).await
 }

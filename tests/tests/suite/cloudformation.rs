@@ -37,6 +37,7 @@ fn secret(up: &Up, name: &str) -> Result<Value> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
 async fn every_type_is_created_updated_and_deleted_although_the_leader_dies() -> Result<()> {
     let (_stage, folder) = (Stage::share(false).await?, TempDir::with_prefix_in("types-", stage::scratch())?);
     let (up, running) = Up::start(folder.path(), &["--runtime", "simulated", "--engines=record"]).await?;

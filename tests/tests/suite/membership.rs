@@ -82,6 +82,7 @@ async fn controllers_are_added_and_removed_while_writes_go_on() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
 async fn a_controller_that_nobody_reaches_is_told_and_takes_no_part() -> Result<()> {
     let mut cluster = Cluster::start(Options { instances: 0, ..Options::default() }).await?;
     let mut writers = Writers::start(&cluster.addresses(), 2);

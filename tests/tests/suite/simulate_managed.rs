@@ -207,6 +207,7 @@ fn create_services(up: &Up) -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
 async fn a_live_cluster_gives_its_providers_daemons_volumes_and_routes() -> Result<()> {
     let _stage = Stage::share(false).await?;
     let (folder, copy) = written("")?;

@@ -204,6 +204,7 @@ async fn no_request_fails_whatever_changes() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "full"]
 async fn a_canary_gets_its_share_and_no_shift_fails_a_request() -> Result<()> {
     let cluster = Cluster::start(Options::default()).await?;
     let ecs = Ecs { apis: cluster.apis()? };

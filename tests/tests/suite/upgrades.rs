@@ -176,9 +176,20 @@ async fn end_the_upgrade(release: &Release) -> Result<()> {
 
 #[tokio::test]
 #[ignore = "needs releases"]
-async fn data_and_command_line_of_each_release_are_taken() -> Result<()> {
-    let _stage = Stage::share(false).await?;
-    for release in releases::all()? {
+async fn data_and_command_line_of_the_latest_release_are_taken() -> Result<()> {
+    take_data_and_commands(vec![releases::named(LATEST)?]).await
+}
+
+#[tokio::test]
+#[ignore = "full; needs releases"]
+async fn data_and_command_lines_of_the_older_releases_are_taken() -> Result<()> {
+    take_data_and_commands(releases::all()?.into_iter().filter(|release| release.name != LATEST).collect()).await
+}
+
+async fn take_data_and_commands(releases: Vec<Release>) -> Result<()> {
+    // The data of all releases names the same ports.
+    let _stage = Stage::take().await?;
+    for release in releases {
         open_data(&release).and_then(|()| take_commands(&release)).with_context(|| format!("of {}", release.name))?;
     }
     Ok(())

@@ -53,7 +53,7 @@ async fn a_project_of_the_release_keeps_its_data_and_addresses() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs boto3, dockerd, pytest"]
+#[ignore = "full; needs boto3, dockerd, pytest"]
 async fn once_fails_while_a_rollback_keeps_old_code_running() -> Result<()> {
     run_natively("rollbacks.py").await
 }
