@@ -200,8 +200,19 @@ unpack_current_docker() {
     echo "$files" >"$current_docker/complete"
 }
 
+# lighten_provider FOLDER: replaces the AWS provider in that environment's mirror with a script that starts it. Every command of Terraform
+# would otherwise compute the checksum of a gigabyte. The script also lets the provider collect its garbage less often.
+lighten_provider() {
+    local provider=("$1"/plugins/*/hashicorp/aws/*/*/terraform-provider-aws*)
+    mv "${provider[0]}" "$1/plugins/provider-aws"
+    # shellcheck disable=SC2016
+    printf '#!/bin/sh\nGOGC=400 exec "$(dirname "$(readlink -f "$0")")/../../../../../provider-aws" "$@"\n' |
+        install /dev/stdin "${provider[0]}"
+}
+
 install_opentofu() {
     from_conda "$opentofu" "${opentofu_packages[@]}"
+    lighten_provider "$opentofu"
     # OpenTofu looks for providers under the name of its own registry.
     mv "$opentofu/plugins/registry.terraform.io" "$opentofu/plugins/registry.opentofu.org"
     echo "${opentofu_packages[*]}" >"$opentofu/complete"
@@ -221,6 +232,7 @@ install_compose() {
 
 install_terraform() {
     from_conda "$terraform" "${terraform_packages[@]}"
+    lighten_provider "$terraform"
     echo "${terraform_packages[*]}" >"$terraform/complete"
 }
 
