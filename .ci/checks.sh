@@ -59,6 +59,9 @@ lint_scripts() {
     shellcheck --external-sources "${shell[@]}"
     diff <(printf '%s\n' "${all_parts[@]}") <(sed -n 's/^ \{10\}- //p' .github/workflows/full.yml) ||
         { echo "The workflow needs a job for each part." && return 1; }
+    # shellcheck disable=SC2016
+    diff <(printf '%s\n' "${all_parts[@]}" | sort) <(sed -n '/^| part |/,/^$/s/^| \(`[^|]*\)|.*/\1/p' CONTRIBUTING.md | grep -o '[a-z-]\+' | sort) ||
+        { echo "CONTRIBUTING.md must describe each part." && return 1; }
 }
 
 dependencies() {

@@ -1,8 +1,8 @@
 # Sourced by .ci/run: the parts of the full run. selection.py assigns each test to one of them.
 # shellcheck shell=bash disable=SC2154
 
-all_parts=(lints macos packages quick simulation processes clients docker machines data releases terraform opentofu
-    cdk manual sdk current-engine)
+all_parts=(lints macos packages quick simulation processes clients docker machines data releases terraform stacks opentofu
+    cdk manual sdk current-engine current-machines current-data)
 
 is_part() { [[ $1 != *" "* && " ${all_parts[*]} " == *" $1 "* ]]; }
 
@@ -17,10 +17,6 @@ run_part() {
         plugin
         ;;
     sdk) cargo test --workspace --all-features --locked --test sdk 2>&1 | record_tests ;;
-    current-engine)
-        build_tests
-        run_selection --current-engine
-        ;;
     *)
         build_tests
         run_selection --part "$1"

@@ -9,7 +9,7 @@ import json
 import re
 import subprocess
 import sys
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 
 DECLARATION = re.compile(r"full|(?:full; )?needs (?P<needs>[a-z0-9-]+(?:, [a-z0-9-]+)*)")
@@ -21,6 +21,7 @@ PARTS_BY_NEED = {
     "opentofu": "opentofu",
     "cdk": "cdk",
     "sam": "cdk",
+    "stacks": "stacks",
     "terraform": "terraform",
     "releases": "releases",
     "engines": "data",
@@ -28,6 +29,29 @@ PARTS_BY_NEED = {
     "docker": "docker",
 }
 MANUAL_MODULES = ("documents::", "operations::")
+# The tests of containers in these modules depend on the engine's behaviour, and run on the current engine too.
+ENGINE_MODULES = {
+    "builds",
+    "clean",
+    "containers",
+    "databases",
+    "discovery",
+    "docker",
+    "docker_agent",
+    "docker_metadata",
+    "docker_network",
+    "drivers",
+    "exec",
+    "functions",
+    "images",
+    "laptops",
+    "lifecycle",
+    "logs",
+    "networks",
+    "pushes",
+    "shared_ports",
+    "targets",
+}
 PROGRAMS_WITH_PROCESSES = {"drydock-tests::suite", "drydock-cli::cli", "drydock-controller::controller"}
 # run-test gives each slot of this group an engine.
 NEXTEST_SETTINGS = """\
@@ -82,6 +106,15 @@ class Test:
             return "clients"
         return "processes" if self.program in PROGRAMS_WITH_PROCESSES else "simulation"
 
+    @property
+    def second_part(self) -> str | None:
+        """The part that repeats this test on the current engine."""
+        if not self.uses_engine or self.name.split("::")[0] not in ENGINE_MODULES:
+            return None
+        if "dockerd" in self.needs:
+            return "current-machines"
+        return "current-data" if "engines" in self.needs else "current-engine"
+
 
 def output_of(*command: str) -> str:
     """Run a command that must succeed."""
@@ -118,7 +151,7 @@ def read(folder: Path, known_needs: set[str], known_parts: set[str]) -> None:
     tests = []
     for program, binary in json.loads((folder / "binaries.json").read_text())["rust-binaries"].items():
         tests += read_program(program, binary["binary-path"], known_needs)
-    if unknown := {test.part for test in tests} - known_parts:
+    if unknown := {part for test in tests for part in (test.part, test.second_part) if part} - known_parts:
         sys.exit(f"Tests belong to {', '.join(sorted(unknown))}, which .ci/parts.sh would never run.")
     (folder / "catalog.json").write_text(json.dumps([asdict(test) for test in tests]))
 
@@ -127,10 +160,8 @@ def is_selected(test: Test, options: argparse.Namespace) -> bool:
     """Whether the command line asks for a test."""
     if options.gate:
         return bool(test.needs) and not test.is_full
-    if options.current_engine:
-        return test.uses_engine and test.part != "cdk"
     if options.part:
-        return bool(test.part == options.part)
+        return options.part in (test.part, test.second_part)
     return options.name in test.name
 
 
@@ -182,7 +213,6 @@ def main() -> None:
     parser.add_argument("--private-engines", action="store_true", help="tests of containers may run side by side")
     selection = parser.add_mutually_exclusive_group()
     selection.add_argument("--gate", action="store_true", help="the gate's tests that `cargo test` leaves out")
-    selection.add_argument("--current-engine", action="store_true", help="the tests that depend on Docker's behaviour")
     selection.add_argument("--part", help="the tests of a part")
     selection.add_argument("--name", default="", help="the tests whose names contain this text")
     options = parser.parse_args()
@@ -193,6 +223,8 @@ def main() -> None:
     tests = [test for test in catalog if is_selected(test, options)]
     if not tests:
         sys.exit("No test matches.")
+    if options.part and options.part.startswith("current-"):
+        tests = [replace(test, needs=[*test.needs, "current-docker"]) for test in tests]
     if options.step == "needs":
         print(*sorted({need for test in tests for need in test.needs}))
     else:

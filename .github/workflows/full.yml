@@ -23,11 +23,14 @@ jobs:
           - data
           - releases
           - terraform
+          - stacks
           - opentofu
           - cdk
           - manual
           - sdk
           - current-engine
+          - current-machines
+          - current-data
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:

@@ -415,6 +415,19 @@ fn the_shell_keeps_each_service_in_its_own_folder() {
     );
 }
 
+/// The harness's package also builds the program under test, so its manifest can't show this border.
+#[test]
+fn the_harness_knows_the_servers_only_as_processes() {
+    let crates = SERVERS.iter().chain(&["drydock-cli"]).map(|name| format!("{}::", name.replace('-', "_")));
+    let mut harness = workspace::files(&[".rs"]).unwrap();
+    harness.retain(|file| file.path.starts_with("tests/src/"));
+    assert!(!harness.is_empty());
+    for name in crates {
+        let importer = harness.iter().find(|file| file.text.contains(&name));
+        assert_eq!(importer.map(|file| &file.path), None, "it uses {name}");
+    }
+}
+
 #[test]
 fn no_crate_is_too_large() {
     let mut lines = BTreeMap::<String, usize>::new();

@@ -102,7 +102,10 @@ fn files_and_functions_are_short() {
 fn every_unit_test_runs() {
     let (files, mut wrong) = (rust(), Vec::new());
     let manifests = workspace::files(&["Cargo.toml"]).expect("the tree can be read");
-    let untested = manifests.iter().filter(|file| file.text.contains("[lib]\ntest = false\n"));
+    let untested = manifests.iter().filter(|file| {
+        let mut library = file.text.lines().skip_while(|line| *line != "[lib]").take_while(|line| !line.is_empty());
+        library.any(|line| line == "test = false")
+    });
     let folders: Vec<&str> = untested.filter_map(|file| file.path.strip_suffix("Cargo.toml")).collect();
     assert!(!folders.is_empty(), "nothing to look at: then this test can go");
     for folder in folders {
