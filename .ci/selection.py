@@ -53,6 +53,8 @@ ENGINE_MODULES = {
     "targets",
 }
 PROGRAMS_WITH_PROCESSES = {"drydock-tests::suite", "drydock-cli::cli", "drydock-controller::controller"}
+# Each private engine may load more than a gigabyte of images. Further tests wait for a free engine.
+ENGINES_MAX = 8
 # run-test gives each slot of this group an engine.
 NEXTEST_SETTINGS = """\
 [test-groups]
@@ -196,7 +198,7 @@ def plan(folder: Path, tests: list[Test], unmet: set[str], has_private_engines: 
                 runnable.append(test)
     # A private engine comes with a network namespace, which also keeps other people's tools away from the internet.
     with_engine = [test for test in runnable if (test.needs if has_private_engines else test.uses_engine)]
-    engines = max(1, len(with_engine)) if has_private_engines else 1
+    engines = ENGINES_MAX if has_private_engines else 1
     settings = NEXTEST_SETTINGS.format(all=filterset(runnable), with_engine=filterset(with_engine), engines=engines)
     (folder / "with-images").write_text("".join(f"{test.name}\n" for test in runnable if "engines" in test.needs))
     (folder / "nextest.toml").write_text(settings + priorities(runnable))
