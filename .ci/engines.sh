@@ -11,10 +11,16 @@ prepare_engines() {
     exec 7<>"$ENGINES_LIFELINE"
 }
 
+is_answering() { curl --silent --fail --max-time 60 --unix-socket "/proc/$(<"$1.pid")/root/run/docker.sock" localhost/_ping >/dev/null; }
+
 # start_engine PATH: returns when the engine answers. PATH.pid then names a process in its namespaces.
 start_engine() {
     local engine=$1 answer
-    [ ! -e "$engine.pid" ] || return 0
+    if [ -e "$engine.pid" ] && ! flock --nonblock "$engine.lock" true; then
+        ! is_answering "$engine" || return 0
+        # Otherwise one dead engine would fail all later tests of its slot.
+        kill -KILL "$(<"$engine.pid")"
+    fi
     # shellcheck disable=SC2016
     read -r answer < <(
         exec setsid flock "$engine.lock" "${BASH_SOURCE[0]%/*}/with-engine" ${ENGINE_PACKAGES:+--packages "$ENGINE_PACKAGES"} \

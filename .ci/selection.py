@@ -28,7 +28,7 @@ PARTS_BY_NEED = {
     "dockerd": "machines",
     "docker": "docker",
 }
-MANUAL_MODULES = ("documents::", "operations::")
+MANUAL_MODULES = {"documents", "operations"}
 # The tests of containers in these modules depend on the engine's behaviour, and run on the current engine too.
 ENGINE_MODULES = {
     "builds",
@@ -45,7 +45,6 @@ ENGINE_MODULES = {
     "functions",
     "images",
     "laptops",
-    "lifecycle",
     "logs",
     "networks",
     "pushes",
@@ -90,6 +89,11 @@ class Test:
     needs: list[str]
 
     @property
+    def module(self) -> str:
+        """The outermost module that has this test."""
+        return self.name.split("::")[0]
+
+    @property
     def uses_engine(self) -> bool:
         """Whether it runs containers."""
         return "docker" in self.needs or "dockerd" in self.needs
@@ -99,7 +103,7 @@ class Test:
         """The part of the full run that has this test."""
         if not self.is_full and not self.needs:
             return "quick"
-        if self.name.startswith(MANUAL_MODULES):
+        if self.module in MANUAL_MODULES:
             return "manual"
         for need, part in PARTS_BY_NEED.items():
             if need in self.needs:
@@ -111,7 +115,7 @@ class Test:
     @property
     def second_part(self) -> str | None:
         """The part that repeats this test on the current engine."""
-        if not self.uses_engine or self.name.split("::")[0] not in ENGINE_MODULES:
+        if not self.uses_engine or self.module not in ENGINE_MODULES:
             return None
         if "dockerd" in self.needs:
             return "current-machines"
@@ -155,6 +159,8 @@ def read(folder: Path, known_needs: set[str], known_parts: set[str]) -> None:
         tests += read_program(program, binary["binary-path"], known_needs)
     if unknown := {part for test in tests for part in (test.part, test.second_part) if part} - known_parts:
         sys.exit(f"Tests belong to {', '.join(sorted(unknown))}, which .ci/parts.sh would never run.")
+    if stale := ENGINE_MODULES - {test.module for test in tests if test.uses_engine}:
+        sys.exit(f"ENGINE_MODULES names {', '.join(sorted(stale))}, but no test of containers is there.")
     (folder / "catalog.json").write_text(json.dumps([asdict(test) for test in tests]))
 
 

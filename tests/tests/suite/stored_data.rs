@@ -245,16 +245,18 @@ async fn record(release: Release) -> Result<()> {
 
 /// No release takes a snapshot on request. These writes fill the log quickly, leave little state, and compress well.
 fn write_until_snapshot(address: &str, data: &Path) -> Result<()> {
+    const WRITES_MAX: usize = 100_000;
     let tags: Value =
         (0..50).map(|number| json!({ "key": format!("{number:0>128}"), "value": "0".repeat(256) })).collect();
     let request =
         json!({ "resourceArn": format!("arn:aws:ecs:us-east-1:000000000000:cluster/{CLUSTER}"), "tags": tags });
     let is_taken = |name: &str| name.starts_with("snap-") && !name.ends_with("-0") && !name.contains('.');
-    while !std::fs::read_dir(data.join("snapshots"))?
-        .flatten()
-        .any(|file| is_taken(&file.file_name().to_string_lossy()))
-    {
+    for _ in 0..WRITES_MAX {
+        let mut files = std::fs::read_dir(data.join("snapshots"))?.flatten();
+        if files.any(|file| is_taken(&file.file_name().to_string_lossy())) {
+            return Ok(());
+        }
         done(address, "TagResource", &request)?;
     }
-    Ok(())
+    anyhow::bail!("The release has taken no snapshot after {WRITES_MAX} writes.")
 }
