@@ -33,11 +33,21 @@ clippy() {
     cargo clippy --quiet --workspace --exclude drydock-features --all-targets --locked "$@" -- -D warnings
 }
 
-# The files of the project. The cache has no repository that git could ask.
-tree_files() {
-    find . \( -path ./target -o -path ./.git -o -path ./drydock-data -o -name __pycache__ \) -prune -o -type f -printf '%P\n' |
-        LC_ALL=C sort
+# Lists the project's files, without those that git ignores. An unpacked archive has no repository that git could ask.
+list_files() {
+    if [ -e "$checkout/.git" ]; then
+        git -C "$checkout" -c core.quotePath=false ls-files --cached --others --exclude-standard
+    else
+        find . \( -path ./target -o -path ./drydock-data -o -name __pycache__ \) -prune -o -xtype f -printf '%P\n'
+    fi | while IFS= read -r file; do
+        # Git also lists deleted files.
+        [ ! -f "$file" ] || printf '%s\n' "$file"
+    done | LC_ALL=C sort --unique
 }
+
+# The list is made once, because the checkout may change during a run.
+list_files >"$scratch/files"
+tree_files() { cat "$scratch/files"; }
 
 # The digest of the names and contents of the files that are listed on standard input.
 digest() { xargs -d '\n' sha256sum | sha256sum | cut -c 1-16; }
@@ -56,7 +66,11 @@ lint_scripts() {
     ruff format --config .ci/ruff.toml --check clients/python .ci
     ruff check --config .ci/ruff.toml "${python[@]}"
     mypy --strict --ignore-missing-imports --follow-imports=silent --cache-dir target/clients-cache/mypy "${sources[@]}"
-    shellcheck --external-sources "${shell[@]}"
+    if [ "$mode" = gate ] && ! command -v shellcheck >/dev/null; then
+        echo "The lint of shell scripts needs shellcheck" >>"$scratch/unmet"
+    else
+        shellcheck --external-sources "${shell[@]}"
+    fi
     diff <(printf '%s\n' "${all_parts[@]}") <(sed -n 's/^ \{10\}- //p' .github/workflows/full.yml) ||
         { echo "The workflow needs a job for each part." && return 1; }
     # shellcheck disable=SC2016

@@ -11,7 +11,9 @@ prepare_engines() {
     exec 7<>"$ENGINES_LIFELINE"
 }
 
-is_answering() { curl --silent --fail --max-time 60 --unix-socket "/proc/$(<"$1.pid")/root/run/docker.sock" localhost/_ping >/dev/null; }
+is_answering() {
+    nsenter --target "$(<"$1.pid")" --mount curl --silent --fail --max-time 60 --unix-socket /run/docker.sock localhost/_ping >/dev/null
+}
 
 # start_engine PATH: returns when the engine answers. PATH.pid then names a process in its namespaces.
 start_engine() {

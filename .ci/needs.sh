@@ -3,8 +3,10 @@
 # shellcheck shell=bash disable=SC2154
 
 shared=$(dirname "$checkout")/shared
-export DRYDOCK_TEST_DEFINITIONS=$shared/task-definitions DRYDOCK_TEST_OUTCOMES=$PWD/tests/definitions.txt
-export DRYDOCK_TEST_STACKS=$shared/stacks DRYDOCK_TEST_RELEASED=$shared/released
+export DRYDOCK_TEST_DEFINITIONS=${DRYDOCK_TEST_DEFINITIONS:-$shared/task-definitions}
+export DRYDOCK_TEST_OUTCOMES=${DRYDOCK_TEST_OUTCOMES:-$PWD/tests/definitions.txt}
+export DRYDOCK_TEST_STACKS=${DRYDOCK_TEST_STACKS:-$shared/stacks}
+export DRYDOCK_TEST_RELEASED=${DRYDOCK_TEST_RELEASED:-$shared/released}
 export DRYDOCK_TEST_STACK=${DRYDOCK_TEST_STACK:-$(git -C "$checkout" rev-parse HEAD 2>/dev/null || echo tf-web-public)}
 export DRYDOCK_TEST_PYTHON=$PWD/$plugin_tools/bin/python DRYDOCK_TEST_CDK=$PWD/$cdk/bin/python DRYDOCK_TEST_SAM=$PWD/$sam
 export DRYDOCK_TEST_PROVIDERS=$PWD/$terraform/plugins DRYDOCK_TEST_OPENTOFU=$PWD/$opentofu DRYDOCK_TEST_ENGINES=$engines_image
@@ -40,6 +42,7 @@ has_curl() { type curl; }
 has_faketime() { [ -e "/usr/lib/$(uname -m)-linux-gnu/faketime/libfaketimeMT.so.1" ]; }
 has_moto() { python3 -c 'import moto.server'; }
 has_prometheus() { type prometheus; }
+has_python() { type python3; }
 has_session_plugin() { type session-manager-plugin; }
 has_taskset() { type taskset; }
 has_tcpdump() { type tcpdump; }

@@ -16,7 +16,7 @@ run_part() {
         packages
         plugin
         ;;
-    sdk) cargo test --workspace --all-features --locked --test sdk 2>&1 | record_tests ;;
+    sdk) cargo test --workspace --all-features --locked --test sdk -- --include-ignored 2>&1 | record_tests ;;
     *)
         build_tests
         run_selection --part "$1"
@@ -32,10 +32,20 @@ run_and_record() {
     tail -n "+$((earlier + 1))" "$scratch/counts" >"$2"
 }
 
+# Everything that decides what a part examines. A run with fewer seeds, for example, must not count for a run with all of them.
+inputs_of_parts() {
+    tree_files | digest
+    tree_files | xargs -d '\n' stat --format '%A %N' | cut -c 1,4,11-
+    # DRYDOCK_TEST_STACK follows the commit's id, and the part `stacks` applies every stack anyway.
+    env | grep -E '^(DRYDOCK_TEST_|PROPTEST_|SEEDS?=)' | grep -v ^DRYDOCK_TEST_STACK= | LC_ALL=C sort
+    find -H "$DRYDOCK_TEST_DEFINITIONS" "$DRYDOCK_TEST_STACKS" "$DRYDOCK_TEST_RELEASED" -type f -printf '%p %s\n' 2>/dev/null |
+        LC_ALL=C sort || true
+}
+
 # run_parts [PART…]: goes on after a part that fails.
 run_parts() {
     local part records
-    records=$PWD/target/parts/$(tree_files | digest)
+    records=$PWD/target/parts/$(inputs_of_parts | sha256sum | cut -c 1-16)
     mkdir -p "$records"
     [ $# != 0 ] || set -- "${all_parts[@]}"
     for part in "$@"; do

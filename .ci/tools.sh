@@ -140,6 +140,8 @@ install_debian_root() {
 engines_digest() { tree_files | grep -E '^tests/engines/|^examples/shop/app/shop.py$' | digest; }
 
 install_engines() {
+    # Without it, make-image would leave out MySQL and Redis 7.2.
+    type micromamba >/dev/null
     install_cdk
     need_package debootstrap debootstrap
     mkdir -p "$engines" "$scratch/engines-installed"
@@ -160,6 +162,7 @@ unstable() {
     local lists=$scratch/unstable mirror
     local apt=(apt-get -qq -o "Dir::Etc::SourceList=$lists/sources.list" -o Dir::Etc::SourceParts=- -o "Dir::State::Lists=$lists/lists"
         -o "Dir::Cache=$lists")
+    grep -qx ID=debian /etc/os-release || { echo "Packages of Debian unstable can only be fetched on Debian." >&2 && return 1; }
     if [ ! -d "$lists" ]; then
         # shellcheck disable=SC2016
         mirror=$(apt-get indextargets --no-release-info --format '$(REPO_URI)' "Release: $(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)" | sed -n 1p)

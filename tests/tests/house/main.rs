@@ -10,5 +10,6 @@ mod labels;
 mod recorded;
 mod released;
 mod rules;
+mod skips;
 mod tidy;
 mod times;

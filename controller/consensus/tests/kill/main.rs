@@ -46,10 +46,11 @@ fn start(folder: &Path, store: StoreKind) -> (Node, Handle<u64>, Payloads) {
     (node, handle, payloads)
 }
 
-/// The process that is killed. Does nothing when it isn't told to.
+/// The process that is killed.
 #[test]
+#[ignore = "report: prints its acknowledged writes for the test that starts it"]
 fn writer() {
-    let Ok(folder) = std::env::var(FOLDER) else { return };
+    let folder = std::env::var(FOLDER).unwrap();
     let store = if std::env::var(STORE).unwrap() == "sled" { StoreKind::Sled } else { StoreKind::RaftEngine };
     let (_node, handle, _) = start(Path::new(&folder), store);
     let mut number: u64 = std::env::var(FIRST).unwrap().parse().unwrap();
@@ -75,7 +76,7 @@ fn writer() {
 /// Runs the writer for a while, kills it, and gives what it said was acknowledged.
 fn run_and_kill(folder: &Path, store: &str, first: u64, time: Duration) -> Vec<u64> {
     let mut child = Command::new(std::env::current_exe().unwrap())
-        .args(["--exact", "writer", "--nocapture"])
+        .args(["--exact", "writer", "--ignored", "--nocapture"])
         .env(FOLDER, folder)
         .env(STORE, store)
         .env(FIRST, first.to_string())

@@ -36,7 +36,7 @@ mod tests {
         let answer = DescribeTasksResponse { tasks: vec![task], ..DescribeTasksResponse::default() };
         let mut response = Response::DescribeTasks(Box::new(answer));
         leave_out_words(&mut response);
-        let Response::DescribeTasks(answer) = response else { return };
+        let Response::DescribeTasks(answer) = response else { panic!("the response has changed its type") };
         let left: Vec<_> = answer.tasks[0].containers.iter().map(|container| container.reason.as_deref()).collect();
         assert_eq!(left, [None, Some(reasons[1]), None]);
     }

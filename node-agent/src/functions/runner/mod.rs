@@ -238,19 +238,10 @@ while True:
     if event == "leave": sys.exit(0)
 "#;
 
-    /// `None` without Python.
-    fn runner(mode: &str, timeout_seconds: u32) -> Option<Runner> {
-        std::process::Command::new("python3").arg("--version").output().ok()?;
+    fn runner(mode: &str, timeout_seconds: u32) -> Runner {
         let launch = Launch { version: "7".to_owned(), timeout_seconds, memory_mib: 128, ..Launch::default() };
-        Some(
-            Runner::new(
-                launch,
-                ["python3", "-c", RUNTIME, mode].map(OsString::from).into(),
-                ["127.0.0.1:0"; 2],
-                |_| {},
-            )
-            .unwrap(),
-        )
+        Runner::new(launch, ["python3", "-c", RUNTIME, mode].map(OsString::from).into(), ["127.0.0.1:0"; 2], |_| {})
+            .unwrap()
     }
 
     /// Whether the invocation succeeded, its payload and its log.
@@ -263,8 +254,9 @@ while True:
     }
 
     #[tokio::test]
+    #[ignore = "needs python"]
     async fn a_warm_runtime_is_used_again_and_the_log_has_lambdas_lines() {
-        let Some(mut runner) = runner("", 600) else { return };
+        let mut runner = runner("", 600);
         let (succeeded, first, log) = invoke(&mut runner, "hello").await;
         assert!(succeeded && first[1] == 400, "a response to another request must be refused: {first}");
         assert!((500_000.0..=600_000.0).contains(&first[2].as_f64().unwrap()), "{first}");
@@ -281,8 +273,9 @@ while True:
     }
 
     #[tokio::test]
+    #[ignore = "needs python"]
     async fn a_failure_gets_lambdas_error_and_the_next_invocation_works() {
-        let Some(mut runner) = runner("", 600) else { return };
+        let mut runner = runner("", 600);
         let mut process = invoke(&mut runner, "hello").await.1[0].take();
         let too_large = "Response payload size exceeded maximum allowed payload size (6291556 bytes).";
         for (event, kind, message, restarts) in [
@@ -313,9 +306,10 @@ while True:
     }
 
     #[tokio::test]
+    #[ignore = "needs python"]
     async fn an_internal_extension_gets_invocations_and_its_runtime_gets_sigterm() {
         for mode in ["extended", "plain"] {
-            let Some(mut runner) = runner(mode, 600) else { return };
+            let mut runner = runner(mode, 600);
             assert!(invoke(&mut runner, "hello").await.0);
             if mode == "extended" {
                 let (_, event, _) = invoke(&mut runner, "extension").await;
@@ -328,8 +322,9 @@ while True:
     }
 
     #[tokio::test]
+    #[ignore = "needs python"]
     async fn a_segment_goes_with_the_result_of_its_invocation() {
-        let Some(mut runner) = runner("", 600) else { return };
+        let mut runner = runner("", 600);
         for (event, expected) in [(r#""trace""#, &[r#"{"id": 1}"#][..]), ("1", &[])] {
             let call = FunctionCall { request_id: "ID".to_owned(), payload: event.into(), ..FunctionCall::default() };
             assert_eq!(runner.invoke(&call).await.segments, expected);
@@ -337,8 +332,9 @@ while True:
     }
 
     #[tokio::test]
+    #[ignore = "needs python"]
     async fn a_runtime_that_cannot_start_fails_each_invocation() {
-        let Some(mut runner) = runner("broken", 600) else { return };
+        let mut runner = runner("broken", 600);
         for _ in 0..2 {
             assert_eq!(invoke(&mut runner, "hello").await.1, json!({ "errorType": "Runtime.ImportModuleError" }));
         }

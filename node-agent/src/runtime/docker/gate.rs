@@ -398,7 +398,6 @@ mod tests {
     use std::collections::BTreeMap;
     use std::convert::Infallible;
     use std::fs::read_link;
-    use std::io::Write as _;
     use std::process::Command;
     use std::sync::Arc;
     use std::task::Poll;
@@ -410,32 +409,23 @@ mod tests {
     use super::{EventMessage, Gate, Guarded, Member, keep_up, table};
     use crate::netfilter::{Chain, Match};
 
-    /// A process in a network namespace of its own; none where that isn't allowed.
-    fn elsewhere() -> Option<std::process::Child> {
-        let child = Command::new("unshare").args(["--net", "sleep", "60"]).spawn().ok();
-        let mut child = child.or_else(|| {
-            let _ = writeln!(std::io::stderr(), "a test of security groups is skipped: there is no unshare");
-            None
-        })?;
+    /// A process in a network namespace of its own.
+    fn elsewhere() -> std::process::Child {
+        let mut child = Command::new("unshare").args(["--net", "sleep", "60"]).spawn().unwrap();
         let network = |process: &str| read_link(format!("/proc/{process}/ns/net")).ok();
         let deadline = Instant::now() + Duration::from_secs(20);
         while network(&child.id().to_string()).is_none_or(|own| Some(own) == network("self")) {
-            if child.try_wait().unwrap().is_some() {
-                let _ = writeln!(
-                    std::io::stderr(),
-                    "a test of security groups is skipped: no network namespace may be made"
-                );
-                return None;
-            }
+            assert!(child.try_wait().unwrap().is_none(), "unshare has failed");
             assert!(Instant::now() < deadline, "unshare does nothing");
             std::thread::sleep(Duration::from_millis(5));
         }
-        Some(child)
+        child
     }
 
     #[tokio::test]
+    #[ignore = "needs root"]
     async fn what_could_not_be_written_is_tried_again() {
-        let Some(mut process) = elsewhere() else { return };
+        let mut process = elsewhere();
         let gate = Arc::new(Gate::default());
         // For a moment its process can't be found.
         let guarded =
