@@ -80,9 +80,9 @@ impl Core {
     pub(crate) async fn read_for_aws(&self, request: Request, caller: &Caller) -> Result<Answer, ApiError> {
         let repetition = (!self.catch_up().await).then(|| request.clone());
         let answer = self.read(request, caller, Freshness::default()).await;
-        // A leader that is cut off steps down while it looks for what is missing.
-        if matches!(answer, Err(ApiError::Aws(_))) && (repetition.is_some() || self.leaderships.now().leader.is_none())
-        {
+        // A leader that is cut off still believes for a moment that it leads, so it asks the others before it refuses.
+        let is_follower = self.leaderships.now().leader.is_some_and(|leader| leader != self.me);
+        if matches!(answer, Err(ApiError::Aws(_))) && (repetition.is_some() || !is_follower) {
             self.read_strong().await?;
             if let Some(request) = repetition {
                 return Box::pin(self.read(request, caller, Freshness::default())).await;

@@ -152,23 +152,52 @@ async fn large_writes_through_the_followers_lose_no_leader() -> Result<()> {
     cluster.finish().await
 }
 
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
-async fn a_controller_that_is_cut_off_does_not_deny_that_something_exists() -> Result<()> {
-    let mut cluster = Cluster::start(Options { instances: 0, ..Options::default() }).await?;
-    let address = cluster.controllers[0].aws_address.clone();
-    aws_port::done(&address, "CreateCluster", &json!({ "clusterName": "known" }))?;
-    cluster.controllers[1..].iter_mut().try_for_each(Member::kill)?;
-    for (scope, target, request) in [
+/// The signing scope, target and body of reads that name something missing.
+fn reads_of_missing_things() -> [(&'static str, &'static str, Value); 5] {
+    [
         ("us-east-1/kms", "TrentService.Encrypt", json!({ "KeyId": "alias/new", "Plaintext": "AAAA" })),
         ("us-east-1/sqs", "AmazonSQS.GetQueueUrl", json!({ "QueueName": "new" })),
         ("us-east-1/ssm", "AmazonSSM.GetParameter", json!({ "Name": "new" })),
         ("us-east-1/dynamodb", "DynamoDB_20120810.Scan", json!({ "TableName": "new" })),
         ("us-east-1/logs", "Logs_20140328.FilterLogEvents", json!({ "logGroupName": "new" })),
-    ] {
+    ]
+}
+
+/// Kills all controllers but one, and returns that one's address.
+fn cut_off(cluster: &mut Cluster, survivor: usize) -> Result<String> {
+    let address = cluster.controllers[survivor].aws_address.clone();
+    aws_port::done(&address, "CreateCluster", &json!({ "clusterName": "known" }))?;
+    for step in [1, 2] {
+        cluster.controllers[(survivor + step) % 3].kill()?;
+    }
+    Ok(address)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn a_follower_that_is_cut_off_does_not_deny_that_something_exists() -> Result<()> {
+    let mut cluster = Cluster::start(Options { instances: 0, ..Options::default() }).await?;
+    let follower = (cluster.leader().await? + 1) % 3;
+    let address = cut_off(&mut cluster, follower)?;
+    for (scope, target, request) in reads_of_missing_things() {
         let answer = call_in(&address, scope, target, &request)?;
         assert_eq!(answer.status, 503, "{target}: {}", answer.body);
     }
     aws_port::done(&address, "ListServices", &json!({ "cluster": "known" }))?;
     cluster.finish().await
+}
+
+/// The leader steps down during the first read, so each read gets a new cluster.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn a_leader_that_is_cut_off_does_not_deny_that_something_exists() -> Result<()> {
+    for (scope, target, request) in reads_of_missing_things() {
+        let mut cluster = Cluster::start(Options { instances: 0, ..Options::default() }).await?;
+        let leader = cluster.leader().await?;
+        let address = cut_off(&mut cluster, leader)?;
+        let answer = call_in(&address, scope, target, &request)?;
+        assert_eq!(answer.status, 503, "{target}: {}", answer.body);
+        cluster.finish().await?;
+    }
+    Ok(())
 }
