@@ -96,7 +96,12 @@ impl Core {
                 return self.earlier_attempt(&self.view.now().state, request, caller)?.ok_or_else(|| error.into());
             }
         };
-        if let Some(response) = hooks.serve_on_leader(self, request, caller).await? {
+        let served = hooks.serve_on_leader(self, request, caller).await;
+        if matches!(served, Err(ApiError::Aws(_))) {
+            // This refusal doesn't pass through the log, so nothing else would show that this leader has been cut off.
+            Box::pin(self.read_strong()).await?;
+        }
+        if let Some(response) = served? {
             restrictions::record(self, &caller.scope, records).await;
             return Ok(Answer { response, index: self.view.index() });
         }
