@@ -52,6 +52,8 @@ ENGINE_MODULES = {
     "targets",
 }
 PROGRAMS_WITH_PROCESSES = {"drydock-tests::suite", "drydock-cli::cli", "drydock-controller::controller"}
+# This test starts a cluster for each page at once, which would starve the tests on other engines.
+TESTS_ALONE = {"documents::every_command_of_the_other_pages_works"}
 # Each private engine may load more than a gigabyte of images. Further tests wait for a free engine.
 ENGINES_MAX = 8
 # run-test gives each slot of this group an engine.
@@ -68,6 +70,10 @@ slow-timeout = {{ period = "5m", terminate-after = 6 }}
 [[profile.default.overrides]]
 filter = "{with_engine}"
 test-group = "engine"
+
+[[profile.default.overrides]]
+filter = "{alone}"
+threads-required = "num-test-threads"
 """
 # Tests that took longer than these seconds last time start first, so that a run doesn't end with one of them alone.
 SECONDS_BY_PRIORITY = {3: 240, 2: 120, 1: 60}
@@ -161,6 +167,8 @@ def read(folder: Path, known_needs: set[str], known_parts: set[str]) -> None:
         sys.exit(f"Tests belong to {', '.join(sorted(unknown))}, which .ci/parts.sh would never run.")
     if stale := ENGINE_MODULES - {test.module for test in tests if test.uses_engine}:
         sys.exit(f"ENGINE_MODULES names {', '.join(sorted(stale))}, but no test of containers is there.")
+    if stale := TESTS_ALONE - {test.name for test in tests}:
+        sys.exit(f"TESTS_ALONE names {', '.join(sorted(stale))}, which is no test.")
     (folder / "catalog.json").write_text(json.dumps([asdict(test) for test in tests]))
 
 
@@ -205,7 +213,10 @@ def plan(folder: Path, tests: list[Test], unmet: set[str], has_private_engines: 
     # A private engine comes with a network namespace, which also keeps other people's tools away from the internet.
     with_engine = [test for test in runnable if (test.needs if has_private_engines else test.uses_engine)]
     engines = ENGINES_MAX if has_private_engines else 1
-    settings = NEXTEST_SETTINGS.format(all=filterset(runnable), with_engine=filterset(with_engine), engines=engines)
+    alone = [test for test in runnable if test.name in TESTS_ALONE]
+    settings = NEXTEST_SETTINGS.format(
+        all=filterset(runnable), with_engine=filterset(with_engine), engines=engines, alone=filterset(alone)
+    )
     (folder / "with-images").write_text("".join(f"{test.name}\n" for test in runnable if "engines" in test.needs))
     (folder / "nextest.toml").write_text(settings + priorities(runnable))
     return len(runnable)
