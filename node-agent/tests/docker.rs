@@ -379,8 +379,15 @@ async fn a_task_s_containers_share_its_size() {
     is_bounded();
     sweep(&runtime, &[&task]).await;
     assert!(!cpu.exists() && !memory.exists(), "the task's cgroup is left");
-    // That of a task whose containers somebody removed goes with the next agent that looks.
+    // The agent of another engine holds this lock while a container starts.
+    std::fs::create_dir_all(memory).unwrap();
+    let other_agent = std::fs::File::open(memory).unwrap();
+    other_agent.lock_shared().unwrap();
     std::fs::create_dir_all(cpu).unwrap();
+    runtime.leave().await;
+    assert!(cpu.exists(), "the cgroup of another engine's task was removed");
+    other_agent.unlock().unwrap();
+    // That of a task whose containers somebody removed goes with the next agent that looks.
     runtime.leave().await;
     assert!(!cpu.exists(), "a cgroup of nobody's is left");
 }

@@ -14,6 +14,7 @@ use bollard::query_parameters::ListContainersOptionsBuilder;
 use drydock_engine::TaskSpec;
 use drydock_model::arn::short_name;
 
+use super::cgroup_lock::CgroupLock;
 use super::cpu::{self, CPU_SHARES_MAX, CPU_SHARES_MIN, CPU_UNITS_A_VCPU};
 use super::{LABEL_TASK, connection};
 
@@ -99,40 +100,73 @@ impl Cgroups {
 
     /// Makes a task's cgroup, or finds it, and gives its name for Docker. `None` where there can be none.
     pub(crate) fn provide(&self, task: &TaskSpec) -> Option<String> {
-        let (id, size) = (task.task_id(), Size::of(task));
-        let (made, name) = match self {
+        let id = task.task_id();
+        let name = match self {
             Self::Nowhere => return None,
-            Self::Trees(root) => (in_trees(root, id, &size), format!("/{OURS}/{id}")),
-            Self::Tree(root) => (in_tree(root, id, &size), format!("/{OURS}/{id}")),
-            Self::Slices(units) => (fs::write(units.join(slice(id)), unit(&size)), slice(id)),
+            Self::Trees(_) | Self::Tree(_) => format!("/{OURS}/{id}"),
+            Self::Slices(_) => slice(id),
         };
-        match made {
-            Ok(()) => Some(name),
-            Err(error) => {
-                tracing::warn!(%error, task = id, "the task has no cgroup: each of its containers may use its whole size");
-                None
-            }
+        self.make(task).inspect_err(|error| warn_of_missing(id, error)).ok().map(|_lock| name)
+    }
+
+    /// Prepares the start of a container, during which the caller keeps the lock. The cgroup may have to be made again: none outlives
+    /// the machine's restart, and Docker would make it without bounds.
+    #[must_use]
+    pub(crate) fn hold(&self, task: &TaskSpec) -> Option<CgroupLock> {
+        let id = task.task_id();
+        // systemd may be reading the file for another container of the task.
+        if matches!(self, Self::Slices(units) if units.join(slice(id)).exists()) {
+            return None;
+        }
+        self.make(task).inspect_err(|error| warn_of_missing(id, error)).ok().flatten()
+    }
+
+    fn make(&self, task: &TaskSpec) -> io::Result<Option<CgroupLock>> {
+        let (id, size) = (task.task_id(), Size::of(task));
+        let lock = match self.locked_folder(id) {
+            Some(folder) => CgroupLock::for_start(&folder)?,
+            None => None,
+        };
+        match self {
+            Self::Nowhere => {}
+            Self::Trees(root) => in_trees(root, id, &size)?,
+            Self::Tree(root) => in_tree(root, id, &size)?,
+            Self::Slices(units) => fs::write(units.join(slice(id)), unit(&size))?,
+        }
+        Ok(lock)
+    }
+
+    /// The folder whose lock stands for all folders of the task.
+    fn locked_folder(&self, task_id: &str) -> Option<PathBuf> {
+        match self {
+            Self::Nowhere | Self::Slices(_) => None,
+            Self::Trees(root) => Some(root.join("memory").join(OURS).join(task_id)),
+            Self::Tree(root) => Some(root.join(OURS).join(task_id)),
         }
     }
 
-    /// Makes a task's cgroup again where it is gone: none outlives the machine's restart, and Docker would make it without bounds.
-    pub(crate) fn restore(&self, task: &TaskSpec) {
-        let id = task.task_id();
-        let is_there = match self {
-            Self::Nowhere => true,
-            Self::Trees(root) => ["cpu", "memory"].iter().all(|tree| root.join(tree).join(OURS).join(id).exists()),
-            Self::Tree(root) => root.join(OURS).join(id).exists(),
-            Self::Slices(units) => units.join(slice(id)).exists(),
-        };
-        if !is_there {
-            self.provide(task);
+    /// Removes the cgroup of a task that this engine doesn't know, unless another engine is using it.
+    fn sweep(&self, task_id: &str) {
+        match self.locked_folder(task_id) {
+            None if self.is_active(task_id) => {}
+            None => self.remove(task_id),
+            // Taking the lock would bring back a cgroup that its agent has removed in the meantime.
+            Some(_) if !self.folders().iter().any(|folder| folder.join(task_id).exists()) => {}
+            Some(folder) => match CgroupLock::for_sweep(&folder) {
+                Ok(Some(_lock)) => self.remove(task_id),
+                Ok(None) => {}
+                Err(error) => tracing::debug!(%error, task = task_id, "the task's cgroup can't be locked, and stays"),
+            },
         }
     }
 
     /// Removes a task's cgroup. One that isn't empty stays.
     pub(crate) fn remove(&self, task_id: &str) {
-        for folder in self.folders() {
-            let own = folder.join(task_id);
+        let mut folders: Vec<PathBuf> = self.folders().iter().map(|folder| folder.join(task_id)).collect();
+        // The lock ends with its folder, so that one goes last.
+        let locked = self.locked_folder(task_id);
+        folders.sort_by_key(|folder| Some(folder) == locked.as_ref());
+        for own in folders {
             // Containers that ended with Docker leave theirs; those that run keep them, and so the task's.
             for container in entries(&own) {
                 let _ = fs::remove_dir(own.join(container));
@@ -186,9 +220,13 @@ pub(crate) async fn leave(docker: &Docker) {
     let used = containers.iter().filter_map(|one| one.labels.as_ref()?.get(LABEL_TASK));
     let used: BTreeSet<&str> = used.map(|task_arn| short_name(task_arn)).collect();
     // One that another agent has just made for a container to come is made again when that starts.
-    for task_id in left.iter().filter(|task_id| !used.contains(task_id.as_str()) && !cgroups.is_active(task_id)) {
-        cgroups.remove(task_id);
+    for task_id in left.iter().filter(|task_id| !used.contains(task_id.as_str())) {
+        cgroups.sweep(task_id);
     }
+}
+
+fn warn_of_missing(task_id: &str, error: &io::Error) {
+    tracing::warn!(%error, task = task_id, "the task has no cgroup: each of its containers may use its whole size");
 }
 
 fn entries(folder: &Path) -> Vec<String> {
@@ -259,7 +297,7 @@ mod tests {
     use drydock_proto::agent::AssignedTask;
     use serde_json::{Value, json};
 
-    use super::{Cgroups, quota_us};
+    use super::{CgroupLock, Cgroups, quota_us};
 
     fn task(size: &Value) -> TaskSpec {
         let mut definition = json!({"containerDefinitions": [{"name": "a", "cpu": 300}, {"name": "b"}]});
@@ -329,5 +367,39 @@ mod tests {
             assert_eq!(cgroups.tasks().into_iter().collect::<Vec<_>>(), ["abc"]);
         }
         assert_eq!(Cgroups::Nowhere.provide(&task(&sized)), None);
+    }
+
+    #[test]
+    fn a_sweep_spares_the_cgroup_of_a_container_that_is_starting() {
+        let (first, second) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let versions = [
+            (Cgroups::Trees(first.path().into()), ["memory", "pids"].map(|tree| first.path().join(tree)).to_vec()),
+            (Cgroups::Tree(second.path().into()), vec![second.path().to_owned()]),
+        ];
+        for (cgroups, trees) in versions {
+            let task = task(&json!({"memory": "100"}));
+            let (one_start, other_start) = (cgroups.hold(&task), cgroups.hold(&task));
+            // Docker's runtime makes these before it moves the container's process into them.
+            let containers: Vec<_> = trees.iter().map(|tree| tree.join("drydock/abc/container")).collect();
+            for container in &containers {
+                fs::create_dir_all(container).unwrap();
+            }
+            for start in [one_start, other_start] {
+                cgroups.sweep("abc");
+                assert!(containers.iter().all(|container| container.exists()), "{cgroups:?}");
+                drop(start);
+            }
+            cgroups.sweep("abc");
+            assert!(containers.iter().all(|container| !container.exists()), "{cgroups:?}");
+        }
+    }
+
+    #[test]
+    fn a_sweep_that_hangs_does_not_cost_a_task_its_bounds() {
+        let root = tempfile::tempdir().unwrap();
+        let folder = root.path().join("drydock/abc");
+        let _sweep = CgroupLock::for_sweep(&folder).unwrap().unwrap();
+        assert!(Cgroups::Tree(root.path().into()).hold(&task(&json!({"memory": "100"}))).is_none());
+        assert_eq!(fs::read_to_string(folder.join("memory.max")).unwrap(), "104857600");
     }
 }

@@ -26,6 +26,7 @@ mod binds;
 mod build_image;
 pub(crate) mod cache;
 pub(crate) mod cgroup;
+mod cgroup_lock;
 pub(crate) mod connection;
 pub mod context;
 mod cpu;
@@ -476,7 +477,7 @@ impl ContainerRuntime for DockerRuntime {
     }
 
     async fn start(&self, spec: &ContainerSpec, runtime_id: &str) -> Result<Observation, RuntimeError> {
-        self.cgroups.restore(&spec.task);
+        let _cgroup = self.cgroups.hold(&spec.task);
         if let Some(helper) = self.helper.as_ref().filter(|_| spec.task.network_mode() == NetworkMode::Bridge) {
             // The namespace begins with the container, so the helper must be ready before. It has logged why it isn't.
             drop(helper.connect().await);

@@ -67,6 +67,7 @@ async fn hold(
     network: &str,
     address: Option<&Address>,
 ) -> Result<(Made, bool), RuntimeError> {
+    let _cgroup = runtime.cgroups.hold(task);
     loop {
         let public = public::choose(runtime, task, address.map(|address| address.private_ipv4)).await?;
         let mut body = body(runtime, task, image.to_owned(), network, address);
