@@ -3,7 +3,8 @@
 //! nothing, so a task that shares its processes gets Docker's init before it.
 
 use bollard::Docker;
-use drydock_engine::RuntimeError;
+use drydock_engine::{FailureKind, RuntimeError};
+use tokio::sync::Mutex;
 
 use super::image;
 
@@ -23,11 +24,37 @@ const AARCH64: &[u8] = &[
     0xd2, 0x28, 0x09, 0x80, 0xd2, 0x01, 0x00, 0x00, 0xd4, 0xf9, 0xff, 0xff, 0x17,
 ];
 
+/// Imports that may fail before the task does.
+const IMPORTS_MAX: usize = 3;
+
 /// Makes the image where it isn't there yet.
+///
+/// With containerd's image store, an import first deletes the image of the same name, so imports that overlap can fail. The tasks
+/// of this process take turns, and a failure counts only if no other agent has made the image in the meantime.
 pub(crate) async fn ensure(docker: &Docker) -> Result<String, RuntimeError> {
-    if docker.inspect_image(IMAGE).await.is_ok() {
+    static TURN: Mutex<()> = Mutex::const_new(());
+    let is_there = || async { docker.inspect_image(IMAGE).await.is_ok() };
+    if is_there().await {
         return Ok(IMAGE.to_owned());
     }
+    let _turn = TURN.lock().await;
+    let mut imported = Ok(());
+    for _ in 0..IMPORTS_MAX {
+        if is_there().await {
+            return Ok(IMAGE.to_owned());
+        }
+        imported = import(docker).await;
+        match &imported {
+            Ok(()) => break,
+            // The other tasks would each wait for this one's further timeouts.
+            Err(error) if error.kind == FailureKind::Unavailable => break,
+            Err(_) => {}
+        }
+    }
+    imported.map(|()| IMAGE.to_owned())
+}
+
+async fn import(docker: &Docker) -> Result<(), RuntimeError> {
     let info = docker.info().await.map_err(|cause| super::error(&cause))?;
     let program = match info.architecture.as_deref() {
         Some("x86_64" | "amd64") | None => elf(0x3e, X86_64),
@@ -35,8 +62,7 @@ pub(crate) async fn ensure(docker: &Docker) -> Result<String, RuntimeError> {
         Some(other) => return Err(super::failed(format!("there's no pause image for {other}"))),
     };
     let (repository, tag) = IMAGE.split_once(':').unwrap_or((IMAGE, "latest"));
-    image::import(docker, repository, tag, tarball(PROGRAM.trim_start_matches('/'), &program)).await?;
-    Ok(IMAGE.to_owned())
+    image::import(docker, repository, tag, tarball(PROGRAM.trim_start_matches('/'), &program)).await
 }
 
 /// A static ELF file with one segment, all of it.
@@ -86,8 +112,62 @@ pub(crate) fn tarball(path: &str, content: &[u8]) -> Vec<u8> {
 }
 
 #[cfg(test)]
+#[allow(clippy::unwrap_used)]
 mod tests {
-    use super::{X86_64, elf, tarball};
+    use std::sync::Arc;
+    use std::sync::atomic::{AtomicUsize, Ordering};
+
+    use axum::Router;
+    use axum::http::{StatusCode, Uri};
+    use bollard::{API_DEFAULT_VERSION, Docker};
+    use futures_util::future::join_all;
+    use tokio::net::TcpListener;
+
+    use super::{IMAGE, IMPORTS_MAX, X86_64, elf, ensure, tarball};
+
+    /// An engine that responds to each import with `status`, and has the image after `needed` imports. The counter has their number.
+    async fn engine(status: StatusCode, needed: usize) -> (Docker, Arc<AtomicUsize>) {
+        let imports = Arc::new(AtomicUsize::new(0));
+        let counter = imports.clone();
+        let respond = move |uri: Uri, _body: bytes::Bytes| {
+            let status = if uri.path().ends_with("/images/create") {
+                counter.fetch_add(1, Ordering::SeqCst);
+                status
+            } else if uri.path().ends_with("/json") && counter.load(Ordering::SeqCst) < needed {
+                StatusCode::NOT_FOUND
+            } else {
+                StatusCode::OK
+            };
+            std::future::ready((status, if status.is_success() { "{}" } else { r#"{"message": "refused"}"# }))
+        };
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let address = format!("http://{}", listener.local_addr().unwrap());
+        tokio::spawn(async { axum::serve(listener, Router::new().fallback(respond)).await });
+        (Docker::connect_with_http(&address, 60, API_DEFAULT_VERSION).unwrap(), imports)
+    }
+
+    #[tokio::test]
+    async fn tasks_that_start_together_import_the_image_once() {
+        let (docker, imports) = engine(StatusCode::OK, 1).await;
+        for image in join_all((0..8).map(|_| ensure(&docker))).await {
+            assert_eq!(image.unwrap(), IMAGE);
+        }
+        assert_eq!(imports.load(Ordering::SeqCst), 1);
+    }
+
+    #[tokio::test]
+    async fn an_import_that_loses_to_another_agent_is_no_failure() {
+        let (docker, imports) = engine(StatusCode::CONFLICT, 2).await;
+        assert_eq!(ensure(&docker).await.unwrap(), IMAGE);
+        assert_eq!(imports.load(Ordering::SeqCst), 2);
+    }
+
+    #[tokio::test]
+    async fn an_engine_that_refuses_every_import_fails_the_task_with_its_reason() {
+        let (docker, imports) = engine(StatusCode::CONFLICT, usize::MAX).await;
+        assert!(ensure(&docker).await.unwrap_err().message.contains("refused"));
+        assert_eq!(imports.load(Ordering::SeqCst), IMPORTS_MAX);
+    }
 
     #[test]
     fn headers_add_up() {
