@@ -291,3 +291,20 @@ async fn reflection_lists_what_the_port_serves() {
     }
     cluster.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn reflection_serves_clients_of_its_older_version() {
+    use tonic_reflection::pb::v1alpha::ServerReflectionRequest;
+    use tonic_reflection::pb::v1alpha::server_reflection_client::ServerReflectionClient;
+    use tonic_reflection::pb::v1alpha::server_reflection_request::MessageRequest;
+    use tonic_reflection::pb::v1alpha::server_reflection_response::MessageResponse;
+
+    let cluster = Cluster::start(1).await;
+    let mut client = ServerReflectionClient::new(cluster.members[0].channel());
+    let message = MessageRequest::FileContainingSymbol("drydock.ecs.v1.Ecs".to_owned());
+    let request = ServerReflectionRequest { host: String::new(), message_request: Some(message) };
+    let mut responses = client.server_reflection_info(tokio_stream::once(request)).await.unwrap().into_inner();
+    let file = responses.message().await.unwrap().unwrap().message_response.unwrap();
+    assert!(matches!(file, MessageResponse::FileDescriptorResponse(_)), "{file:?}");
+    cluster.stop().await;
+}

@@ -47,6 +47,7 @@ use crate::ports::grpc::findings::FindingsApi;
 use crate::ports::grpc::functions::FunctionsApi;
 use crate::ports::grpc::local_projects::LocalProjectsApi;
 use crate::ports::grpc::operations::{Operations, is_ecs_write};
+use crate::ports::grpc::reflection;
 use crate::ports::grpc::store::StoreApi;
 use crate::ports::health;
 use crate::ports::http2::Server;
@@ -82,14 +83,6 @@ pub(crate) fn services() -> impl Iterator<Item = &'static str> {
     drydock_requests::paths(&ALL).into_iter().map(|path| path.trim_matches('/')).chain(OWN_SERVICES)
 }
 
-/// A port could not be served.
-#[derive(Debug, thiserror::Error)]
-pub enum ServeError {
-    /// The reflection service refused our own descriptors: a defect of the build.
-    #[error("reflection: {0}")]
-    Reflection(String),
-}
-
 /// Serves clients and agents until `stop`, on the API's port and, where there is one, on AWS's; then gives requests under way
 /// a while.
 pub(crate) async fn serve_clients(
@@ -97,17 +90,16 @@ pub(crate) async fn serve_clients(
     api: TcpListener,
     aws: Option<(TcpListener, Gate, Fallbacks)>,
     stop: CancellationToken,
-) -> Result<(), ServeError> {
+) {
     let aws = async {
         if let Some((listener, gate, fallbacks)) = aws {
             crate::ports::aws::serve(Arc::clone(&core), listener, gate, fallbacks, stop.clone()).await;
         }
-        Ok(())
     };
-    tokio::try_join!(serve_api(Arc::clone(&core), api, stop.clone()), aws).map(drop)
+    tokio::join!(serve_api(Arc::clone(&core), api, stop.clone()), aws);
 }
 
-async fn serve_api(core: Arc<Core>, listener: TcpListener, stop: CancellationToken) -> Result<(), ServeError> {
+async fn serve_api(core: Arc<Core>, listener: TcpListener, stop: CancellationToken) {
     let (health, health_server) = tonic_health::server::health_reporter();
     let healthy = health::tell(Arc::clone(&core), health, stop.clone());
     let no_pages = NoPages(Arc::clone(&core.public_names));
@@ -138,17 +130,6 @@ async fn serve_api(core: Arc<Core>, listener: TcpListener, stop: CancellationTok
     let agents = AgentControlServer::new(AgentApi { core: Arc::clone(&core) })
         .max_decoding_message_size(API_MESSAGE_BYTES_MAX)
         .max_encoding_message_size(API_RESPONSE_BYTES_MAX);
-    let reflection = || {
-        let builder = tonic_reflection::server::Builder::configure()
-            .include_reflection_service(false)
-            .register_encoded_file_descriptor_set(tonic_reflection::pb::v1::FILE_DESCRIPTOR_SET)
-            .register_encoded_file_descriptor_set(tonic_reflection::pb::v1alpha::FILE_DESCRIPTOR_SET)
-            .register_encoded_file_descriptor_set(tonic_health::pb::FILE_DESCRIPTOR_SET);
-        let builder = ALL.descriptors().fold(builder, |builder, set| builder.register_encoded_file_descriptor_set(set));
-        // The peers' service is on another port.
-        services().fold(builder, tonic_reflection::server::Builder::with_service_name)
-    };
-    let refused = |error: tonic_reflection::server::Error| ServeError::Reflection(error.to_string());
     let routes = Routes::new(access)
         .add_service(control)
         .add_service(assets)
@@ -159,22 +140,14 @@ async fn serve_api(core: Arc<Core>, listener: TcpListener, stop: CancellationTok
         .add_service(functions)
         .add_service(edges)
         .add_service(directory)
-        .add_service(health_server)
-        .add_service(reflection().build_v1().map_err(refused)?)
-        .add_service(reflection().build_v1alpha().map_err(refused)?)
-        .prepare();
-    let services = Operations { core: Arc::clone(&core), other_services: routes };
+        .add_service(health_server);
+    let services = Operations { core: Arc::clone(&core), other_services: reflection::add_to(routes).prepare() };
     let guarded = no_pages.layer(Guard { core, is_peer_port: false, services });
     tokio::join!(API_SERVER.serve(clients, guarded, stop), healthy);
-    Ok(())
 }
 
 /// Serves the peers until the service's `stop`.
-pub(crate) async fn serve_peers(
-    service: PeerService,
-    listener: TcpListener,
-    core: Arc<Core>,
-) -> Result<(), ServeError> {
+pub(crate) async fn serve_peers(service: PeerService, listener: TcpListener, core: Arc<Core>) {
     let (stop, peers) = (service.stop.clone(), connections::accept(Arc::clone(&core), incoming(listener)));
     let blobs = BlobsServer::new(BlobService(service.forwarded.clone()));
     let peer = PeerServer::new(service)
@@ -192,7 +165,6 @@ pub(crate) async fn serve_peers(
     let no_pages = NoPages(Arc::clone(&core.public_names));
     let services = Routes::new(peer).add_service(blobs).prepare();
     server.serve(peers, no_pages.layer(Guard { core, is_peer_port: true, services }), stop).await;
-    Ok(())
 }
 
 fn incoming(listener: TcpListener) -> TcpIncoming {

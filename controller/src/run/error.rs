@@ -8,7 +8,6 @@ use drydock_controller_hooks::host::vault::VaultError;
 
 use crate::config::KeysError;
 use crate::membership::identity::NoRandomness;
-use crate::ports::server::ServeError;
 
 /// Why a controller didn't start, or can't go on. The process must exit with a failure.
 #[derive(Debug, thiserror::Error)]
@@ -151,9 +150,6 @@ pub enum RunError {
         /// The data folder.
         path: std::path::PathBuf,
     },
-    /// A port failed.
-    #[error(transparent)]
-    Serve(#[from] ServeError),
     /// The operating system gives no randomness.
     #[error(transparent)]
     Randomness(#[from] NoRandomness),
@@ -196,7 +192,6 @@ impl RunError {
             | Self::DataDir { .. }
             | Self::OtherScope { .. }
             | Self::NoCluster { .. }
-            | Self::Serve(_)
             | Self::Randomness(_)
             | Self::Panicked(_) => false,
         }

@@ -47,7 +47,7 @@ use crate::ports::aws::gate::Gate;
 use crate::ports::aws::session::tickets::Tickets;
 use crate::ports::aws::shared::SharedPort;
 use crate::ports::files;
-use crate::ports::server::{ServeError, serve_clients, serve_peers};
+use crate::ports::server::{serve_clients, serve_peers};
 use crate::replica::disk::Disk;
 use crate::replica::events::EventRing;
 use crate::replica::machine::{DirtyFeed, Machine, empty_state};
@@ -571,11 +571,10 @@ async fn not_taken(announcing: &mut tokio::task::JoinHandle<Result<(), NotTaken>
     }
 }
 
-fn port_ended(port: Option<Result<Result<(), ServeError>, tokio::task::JoinError>>) -> RunError {
+fn port_ended(port: Option<Result<(), tokio::task::JoinError>>) -> RunError {
     match port {
-        Some(Ok(Err(error))) => error.into(),
         Some(Err(error)) => RunError::Panicked(error.to_string()),
-        Some(Ok(Ok(()))) | None => RunError::Panicked("a listener stopped unexpectedly".to_owned()),
+        Some(Ok(())) | None => RunError::Panicked("a listener stopped unexpectedly".to_owned()),
     }
 }
 

@@ -15,5 +15,6 @@ pub(crate) mod functions;
 pub(crate) mod local_projects;
 pub(crate) mod logs;
 pub(crate) mod operations;
+pub(crate) mod reflection;
 pub(crate) mod store;
 pub(crate) mod watch;
