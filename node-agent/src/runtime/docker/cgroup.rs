@@ -109,8 +109,8 @@ impl Cgroups {
         self.make(task).inspect_err(|error| warn_of_missing(id, error)).ok().map(|_lock| name)
     }
 
-    /// Prepares the start of a container, during which the caller keeps the lock. The cgroup may have to be made again: none outlives
-    /// the machine's restart, and Docker would make it without bounds.
+    /// Returns a lock against sweeps, if there is one, which the caller keeps until the container has started. The cgroup may have to be
+    /// made again: none outlives the machine's restart, and Docker would make it without bounds.
     #[must_use]
     pub(crate) fn hold(&self, task: &TaskSpec) -> Option<CgroupLock> {
         let id = task.task_id();

@@ -1,7 +1,8 @@
 //! The lock that keeps a sweep from removing a task's cgroup while a container starts in it.
 //!
 //! All engines of a machine share its cgroups, but a sweep can only ask its own engine which tasks exist. The kernel protects a cgroup
-//! that has a process. Until then, the agent holds a shared `flock` on one of the task's folders, and a sweep needs the exclusive one.
+//! that has a process. Until the container's process is in it, the agent holds a shared `flock` on one of the task's folders, and a
+//! sweep needs the exclusive one. With systemd's cgroup driver there is no such folder, and so no lock.
 
 use std::fs::{self, File, TryLockError};
 use std::io;
@@ -11,7 +12,7 @@ use std::time::Duration;
 
 /// A sweep holds the lock for some milliseconds, so the wait may block its thread.
 const RETRY_AFTER: Duration = Duration::from_millis(5);
-/// After this many attempts, the lock's holder is taken to hang, and the container starts without the lock.
+/// After this many attempts, the lock's holder is assumed to be stuck, and the container starts without the lock.
 const ATTEMPTS_MAX: usize = 200;
 
 /// Holds the lock until it is dropped.

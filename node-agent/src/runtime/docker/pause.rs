@@ -24,7 +24,7 @@ const AARCH64: &[u8] = &[
     0xd2, 0x28, 0x09, 0x80, 0xd2, 0x01, 0x00, 0x00, 0xd4, 0xf9, 0xff, 0xff, 0x17,
 ];
 
-/// Imports that may fail before the task does.
+/// The most imports that one task attempts.
 const IMPORTS_MAX: usize = 3;
 
 /// Makes the image where it isn't there yet.
@@ -38,20 +38,18 @@ pub(crate) async fn ensure(docker: &Docker) -> Result<String, RuntimeError> {
         return Ok(IMAGE.to_owned());
     }
     let _turn = TURN.lock().await;
-    let mut imported = Ok(());
-    for _ in 0..IMPORTS_MAX {
-        if is_there().await {
-            return Ok(IMAGE.to_owned());
-        }
-        imported = import(docker).await;
-        match &imported {
-            Ok(()) => break,
-            // The other tasks would each wait for this one's further timeouts.
-            Err(error) if error.kind == FailureKind::Unavailable => break,
-            Err(_) => {}
+    let mut failures = 0;
+    let mut is_absent = !is_there().await;
+    while is_absent {
+        let Err(error) = import(docker).await else { break };
+        failures += 1;
+        is_absent = !is_there().await;
+        // A timeout isn't retried, because each one also delays the tasks that are waiting for their turn.
+        if is_absent && (failures == IMPORTS_MAX || error.kind == FailureKind::Unavailable) {
+            return Err(error);
         }
     }
-    imported.map(|()| IMAGE.to_owned())
+    Ok(IMAGE.to_owned())
 }
 
 async fn import(docker: &Docker) -> Result<(), RuntimeError> {
@@ -157,9 +155,11 @@ mod tests {
 
     #[tokio::test]
     async fn an_import_that_loses_to_another_agent_is_no_failure() {
-        let (docker, imports) = engine(StatusCode::CONFLICT, 2).await;
-        assert_eq!(ensure(&docker).await.unwrap(), IMAGE);
-        assert_eq!(imports.load(Ordering::SeqCst), 2);
+        for needed in 1..=IMPORTS_MAX {
+            let (docker, imports) = engine(StatusCode::CONFLICT, needed).await;
+            assert_eq!(ensure(&docker).await.unwrap(), IMAGE);
+            assert_eq!(imports.load(Ordering::SeqCst), needed);
+        }
     }
 
     #[tokio::test]
