@@ -424,10 +424,14 @@ impl Cluster {
             ensure!(member.process()?.is_running(), "{name} has ended by itself:\n{}", member.process()?.output());
         }
         let apis = self.apis()?;
-        let agreed =
-            wait::until("all controllers agree on a leader", READY_MAX, async || agreed_leader(&apis).await).await?;
-        let address = agreed.0;
-        self.controllers.iter().position(|c| c.api_address == address).context("a leader of this cluster")
+        let addresses = self.addresses();
+        let agreed = wait::until("all controllers agree on a leader", READY_MAX, async || {
+            let address = agreed_leader(&apis).await?;
+            // A controller that has moved is listed under its stored address until its announcement is committed.
+            let place = addresses.iter().position(|own| *own == address);
+            place.with_context(|| format!("the leader's address {address} is none of {addresses:?}"))
+        });
+        Ok(agreed.await?.0)
     }
 
     /// Clients of the controllers that run.
