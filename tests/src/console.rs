@@ -20,7 +20,7 @@ pub const PAGES_RUN: [&str; 14] = [
 ];
 
 /// Pages of docs/services whose first `sh` block that suite runs, all against one cluster. Later blocks use the resources of earlier ones.
-pub const PAGES_WITH_SNIPPETS: [&str; 31] = [
+pub const PAGES_WITH_SNIPPETS: [&str; 32] = [
     "express",
     "gateways",
     "managed-instances",
@@ -52,6 +52,7 @@ pub const PAGES_WITH_SNIPPETS: [&str; 31] = [
     "builds",
     "log-filters",
     "firehose",
+    "tags",
 ];
 
 /// Commands that the suite doesn't run, by how they begin, each with the reason.

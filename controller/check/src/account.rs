@@ -5,7 +5,8 @@ use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
 use drydock_cloudformation::Outline;
-use drydock_kit::{AwsError, Query, Registry};
+pub use drydock_kit::Unreadable;
+use drydock_kit::{Query, Reader, Registry};
 use drydock_proto::control::FindingResource;
 use drydock_requests::{Request, answer};
 use serde::de::DeserializeOwned;
@@ -15,35 +16,6 @@ use crate::automation::Automation;
 use crate::offline::{Deployment, changed_by_placeholders};
 use crate::permissions::Policies;
 use crate::workload::{self, Workload};
-
-/// The field of a response that says where the next page starts, and the field of a request that takes its value.
-const PAGE_TOKENS: [(&str, &str); 6] = [
-    ("NextToken", "NextToken"),
-    ("nextToken", "nextToken"),
-    ("NextMarker", "Marker"),
-    ("Marker", "Marker"),
-    ("LastEvaluatedTableName", "ExclusiveStartTableName"),
-    ("position", "position"),
-];
-
-/// Why a read has no result.
-#[derive(Debug, Clone, thiserror::Error)]
-pub enum Unreadable {
-    /// The operation was refused, for example because the resource doesn't exist.
-    #[error("{0} was refused: {1}")]
-    Refused(String, AwsError),
-    /// The response doesn't have the expected shape.
-    #[error("The response of {0} can't be read: {1}")]
-    Malformed(String, String),
-}
-
-impl Unreadable {
-    /// Whether the read was refused with this exception.
-    #[must_use]
-    pub fn is(&self, exception: &str) -> bool {
-        matches!(self, Self::Refused(_, error) if error.name.as_str() == exception)
-    }
-}
 
 /// One region of an account, in one version of the state.
 pub struct Account<'a> {
@@ -133,8 +105,7 @@ impl<'a> Account<'a> {
     /// # Errors
     /// The read was refused, or its response isn't a `T`.
     pub fn read<T: DeserializeOwned>(&self, operation: &str, request: &Value) -> Result<T, Unreadable> {
-        let body = self.respond(operation, request)?;
-        serde_json::from_slice(&body).map_err(|error| malformed(operation, &error))
+        self.reader().read(operation, request)
     }
 
     /// Collects the list in the response's `field` from all pages of a read.
@@ -147,37 +118,18 @@ impl<'a> Account<'a> {
         request: Value,
         field: &str,
     ) -> Result<Vec<T>, Unreadable> {
-        let items = self.items(operation, request, field)?;
-        serde_json::from_value(Value::Array(items)).map_err(|error| malformed(operation, &error))
+        self.reader().list(operation, request, field)
     }
 
-    fn items(&self, operation: &str, mut request: Value, field: &str) -> Result<Vec<Value>, Unreadable> {
-        let mut items = Vec::new();
-        loop {
-            let mut page: Value = self.read(operation, &request)?;
-            // AWS's JSON leaves an empty list out.
-            if let Some(Value::Array(page_items)) = page.get_mut(field) {
-                items.append(page_items);
-            }
-            // Some operations repeat the request's token on their last page.
-            let next_page = PAGE_TOKENS.iter().find(|(output, input)| {
-                page[output].as_str().is_some_and(|token| !token.is_empty() && request[input] != token)
-            });
-            let Some((output, input)) = next_page else { return Ok(items) };
-            request[input] = page[output].take();
-        }
-    }
-
-    fn respond(&self, operation: &str, fields: &Value) -> Result<Vec<u8>, Unreadable> {
-        let refused = |error| Unreadable::Refused(operation.to_owned(), error);
-        let (package, name) = operation.split_once(':').unwrap_or(("", operation));
-        let state = self.query.state;
-        let request = Request::by_name(Registry::of(state), package, name, fields).map_err(refused)?;
-        let response = answer::read(state, self.query.scope, self.query.now, &request, None).map_err(refused)?;
-        response.to_json().map_err(|error| malformed(operation, &error))
+    pub(crate) fn reader(&self) -> Reader<'_> {
+        Reader { query: &self.query, respond: &respond }
     }
 }
 
-fn malformed(operation: &str, error: &serde_json::Error) -> Unreadable {
-    Unreadable::Malformed(operation.to_owned(), error.to_string())
+fn respond(query: &Query<'_>, operation: &str, fields: &Value) -> Result<Vec<u8>, Unreadable> {
+    let refused = |error| Unreadable::Refused(operation.to_owned(), error);
+    let (package, name) = operation.split_once(':').unwrap_or(("", operation));
+    let request = Request::by_name(Registry::of(query.state), package, name, fields).map_err(refused)?;
+    let response = answer::read(query.state, query.scope, query.now, &request, None).map_err(refused)?;
+    response.to_json().map_err(|error| Unreadable::Malformed(operation.to_owned(), error.to_string()))
 }

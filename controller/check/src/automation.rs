@@ -258,13 +258,6 @@ fn is_dynamic(value: &Value) -> bool {
     }
 }
 
-/// Whether Drydock has all the features that a definition uses.
-pub(crate) fn can_run(account: &Account<'_>, definition: &str) -> Result<bool, Unreadable> {
-    let request = json!({ "definition": definition, "severity": "WARNING" });
-    let response: Value = account.read("stepfunctions:ValidateStateMachineDefinition", &request)?;
-    Ok(response["diagnostics"][0].is_null())
-}
-
 fn workflow(account: &Account<'_>, summary: &MachineSummary) -> Result<Workflow, Unreadable> {
     let operation = "stepfunctions:DescribeStateMachine";
     let machine: Machine = account.read(operation, &json!({ "stateMachineArn": summary.state_machine_arn }))?;
@@ -272,7 +265,7 @@ fn workflow(account: &Account<'_>, summary: &MachineSummary) -> Result<Workflow,
     let definition = serde_json::from_str(&machine.definition).unwrap_or(Value::Null);
     let mut tasks = Vec::new();
     // The rules would take the expressions of JSONata for plain names.
-    if can_run(account, &machine.definition)? {
+    if drydock_services::can_run_workflow(&account.reader(), &machine.definition)? {
         collect_task_states(&definition, &mut tasks);
     }
     Ok(Workflow {

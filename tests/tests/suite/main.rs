@@ -103,6 +103,7 @@ mod stored_data;
 mod stores;
 mod streams;
 mod survival;
+mod tagging;
 mod targets;
 mod task_roles;
 mod task_sets;

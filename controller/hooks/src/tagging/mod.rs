@@ -3,11 +3,13 @@
 use std::collections::BTreeMap;
 
 use drydock_access::permissions::Permission;
+use drydock_kit::Query;
+use drydock_kit::taggable::Change;
 use drydock_model::error::AwsError;
 use drydock_requests::Request;
 use drydock_requests::entrance::{self, Audience};
 use drydock_services::ALL;
-use drydock_tagging::changes::Change;
+use drydock_tagging::changes;
 use drydock_tagging::proto::resourcegroupstaggingapi::{
     ErrorCode, FailureInfo, TagResourcesInput, TagResourcesOutput, UntagResourcesInput, UntagResourcesOutput,
 };
@@ -48,7 +50,7 @@ async fn change_all(
     arns: &[String],
     change: Change<'_>,
 ) -> Result<BTreeMap<String, FailureInfo>, ApiError> {
-    change.check(arns)?;
+    changes::check(change, arns)?;
     let mut failures = BTreeMap::new();
     for arn in arns {
         let message = match change_one(host, caller, arn, change).await {
@@ -64,10 +66,15 @@ async fn change_all(
 
 /// As on AWS, the caller also needs the permission of the resource's own service.
 async fn change_one(host: &dyn Host, caller: &Caller, arn: &str, change: Change<'_>) -> Result<(), ApiError> {
-    let call = change.call(&host.view().now().state, &caller.scope, arn)?;
-    let permission =
-        Permission::of(&host.view().now().state, &caller.scope, call.service, call.operation, &call.fields);
-    host.authorize(caller, &permission)?;
+    // A write that replaces all tags must start from the latest tags.
+    let version = host.read_strong().await?;
+    let call = changes::call(&Query::new(&version.state, &caller.scope), arn, change)?;
+    let scope = if call.is_at_home { host.home() } else { &caller.scope };
+    let caller = &Caller { scope: scope.clone(), ..caller.clone() };
+    host.authorize(caller, &Permission::of(&version.state, scope, call.signing, call.operation, &call.fields))?;
+    if call.changes_nothing {
+        return Ok(());
+    }
     let document = call.fields.to_string();
     let request = entrance::read(&ALL, Audience::Aws, call.package, call.operation, document.as_bytes())
         .map_err(AwsError::from)?;

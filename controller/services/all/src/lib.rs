@@ -9,9 +9,12 @@ pub use drydock_iam::proto::iam as iam_api;
 use drydock_kit::Registry;
 /// Lambda's requests and responses, for clients.
 pub use drydock_lambda::proto::lambda as lambda_api;
+pub use drydock_logs::stored::firehose_streams;
+pub use drydock_stepfunctions::stored::can_run as can_run_workflow;
 
 /// Every service that a controller has.
 pub static ALL: Registry = Registry::new(&[
+    &drydock_builtin::SERVICE,
     &drydock_iam::SERVICE,
     &drydock_ec2::SERVICE,
     &drydock_elb::SERVICE,

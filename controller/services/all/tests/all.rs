@@ -27,6 +27,7 @@ mod stream_triggers;
 mod stricter;
 mod survey;
 mod tables;
+mod tagging;
 mod together;
 mod unused_targets;
 mod volumes;

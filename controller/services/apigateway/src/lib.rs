@@ -12,6 +12,8 @@ mod policies;
 mod publishing;
 mod resource_types;
 mod rest;
+mod stored;
+mod tagged;
 mod unsupported;
 
 /// The types that are generated from this crate's .proto files.
@@ -50,6 +52,8 @@ pub static SERVICE: Service = Service {
         &http::restrictions::VARIABLES,
     ],
     resource_types: &[resource_types::TYPES, resource_types::parts::TYPES, resource_types::domains::TYPES],
+    stored: stored::KINDS,
+    taggable: tagged::TAGGABLE,
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_STRICTER)
 };
 

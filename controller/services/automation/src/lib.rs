@@ -15,6 +15,7 @@ mod resource;
 mod resource_types;
 mod scaling;
 mod scheduler;
+mod stored;
 mod timetable;
 
 /// The types that are generated from this crate's .proto files.
@@ -22,6 +23,7 @@ pub mod proto {
     include!(concat!(env!("OUT_DIR"), "/proto.rs"));
 }
 
+use drydock_kit::taggable::Taggable;
 use drydock_kit::{
     Apply, Call, DocumentKind, Integration, Next, Query, Reading, SCHEMA_STRICTER, Scope, Service, ServiceProblem,
     State, Timer, apply_message,
@@ -65,6 +67,13 @@ pub static SERVICE: Service = Service {
     restrictions: &[&events::BUS_POLICY, &events::MISSING_BUS, &events::PATTERN, &cloudwatch::DASHBOARD_NAME],
     described: activation::DESCRIBED,
     resource_types: &[resource_types::TYPES],
+    stored: stored::KINDS,
+    taggable: &[
+        Taggable::table("application-autoscaling", &scaling::TABLE),
+        Taggable { has_short_arns: true, ..Taggable::table("cloudwatch", &cloudwatch::TABLE) },
+        Taggable::table("events", &events::TABLE),
+        Taggable::table("scheduler", &scheduler::TABLE),
+    ],
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_STRICTER)
 };
 

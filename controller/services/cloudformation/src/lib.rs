@@ -27,6 +27,8 @@ mod schema;
 mod skipped;
 mod spelling;
 mod store;
+mod stored;
+mod tagged;
 mod template;
 mod types;
 
@@ -101,6 +103,8 @@ pub static SERVICE: Service = Service {
         types::cdk::TYPES,
         types::custom::TYPES,
     ],
+    stored: stored::KINDS,
+    taggable: tagged::TAGGABLE,
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_STRICTER)
 };
 

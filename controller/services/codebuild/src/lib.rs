@@ -5,7 +5,9 @@ mod builds;
 mod lists;
 mod settings;
 mod steps;
+mod stored;
 mod table;
+mod tagged;
 
 /// The types that are generated from this crate's .proto files.
 pub mod proto {
@@ -27,6 +29,8 @@ pub static SERVICE: Service = Service {
     kinds: &[DocumentKind::of::<Build>(), DocumentKind::of::<BuildCounter>()],
     timers: &[Timer::of::<Build>()],
     resource_types: &[table::TYPES],
+    stored: stored::KINDS,
+    taggable: tagged::TAGGABLE,
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_STRICTER)
 };
 

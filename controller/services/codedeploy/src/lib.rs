@@ -20,6 +20,7 @@ mod resource_types;
 mod revisions;
 mod starting;
 mod steps;
+mod stored;
 mod tags;
 mod targets;
 mod triggers;
@@ -33,6 +34,7 @@ use applications::*;
 use batches::*;
 use configurations::*;
 use deployments::*;
+use drydock_kit::taggable::{Notation, Taggable};
 use drydock_kit::{Api, DocumentKind, ExceptionName, Protocol, Rpc, SCHEMA_CALLS, Service, Timer, operations};
 use functions::*;
 use groups::*;
@@ -68,7 +70,8 @@ pub static SERVICE: Service = Service {
         DocumentKind::of::<state::CodeDeployOpen>(),
     ],
     timers: &[Timer::of::<state::CodeDeployment>()],
-    tagged: all_tagged,
     resource_types: &[resource_types::TYPES],
+    stored: stored::KINDS,
+    taggable: &[Taggable::new("codedeploy", Notation::usual("ResourceArn")).listed_by(all_tagged)],
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_CALLS)
 };

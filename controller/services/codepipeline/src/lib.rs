@@ -22,6 +22,7 @@ pub mod proto {
 }
 
 use drydock_kit::Origin;
+use drydock_kit::taggable::Taggable;
 use drydock_kit::{AwsError, DocumentKind, SCHEMA_KEPT_DATA, Scope, Service, Timer, apply_message, refused};
 use drydock_model::arn::partition;
 use proto::state::{PipelineAction, PipelineControl, PipelineExecution};
@@ -49,6 +50,7 @@ pub static SERVICE: Service = Service {
     activatable: overview::ACTIVATABLE,
     restrictions: &[&overview::STRUCTURE],
     resource_types: &[resource_types::TYPES],
+    taggable: &[Taggable::table("codepipeline", &table::TABLE)],
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_KEPT_DATA)
 };
 

@@ -19,6 +19,7 @@ mod plan;
 mod reads;
 mod rollout;
 mod step;
+mod stored;
 
 /// The types that are generated from this crate's .proto files.
 pub mod proto {
@@ -30,6 +31,7 @@ use definitions::{
     delete_daemon_task_definition, describe_daemon_task_definition, list_daemon_task_definitions,
     register_daemon_task_definition,
 };
+use drydock_kit::taggable::{Notation, Taggable};
 use drydock_kit::{DocumentKind, Rpc, SCHEMA_KEPT_DATA, Service, Timer, apply_message, operations};
 use drydock_proto::ecs;
 pub use in_effect::{DaemonInEffect, in_effect};
@@ -63,6 +65,8 @@ pub static SERVICE: Service = Service {
     ],
     timers: &[Timer::of::<Daemon>(), Timer::of::<Definition>()],
     integration: Some(&integration::Daemons),
-    tagged: integration::tagged,
+    stored: stored::KINDS,
+    stored_in_tasks: stored::IN_TASKS,
+    taggable: &[Taggable::new("ecs", Notation::ECS).under("daemon").listed_by(integration::tagged)],
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_KEPT_DATA)
 };

@@ -12,12 +12,14 @@ pub mod provision;
 mod rds;
 mod resource;
 mod resource_types;
+mod stored;
 
 /// The descriptors and wires of this crate.
 pub mod proto {
     include!(concat!(env!("OUT_DIR"), "/proto.rs"));
 }
 
+use drydock_kit::taggable::Taggable;
 use drydock_kit::{SCHEMA_KEPT_DATA, Service, State, managed};
 use drydock_model::managed::Engines;
 pub use engines::check_engine;
@@ -33,6 +35,11 @@ pub static SERVICE: Service = Service {
     integration: Some(&overview::Databases),
     described: overview::DESCRIBED,
     resource_types: &[resource_types::TYPES],
+    stored: stored::KINDS,
+    taggable: &[
+        Taggable::table("rds", &rds::TABLE).written_by("AddTagsToResource", "RemoveTagsFromResource"),
+        Taggable::table("elasticache", &elasticache::TABLE).written_by("AddTagsToResource", "RemoveTagsFromResource"),
+    ],
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_KEPT_DATA)
 };
 

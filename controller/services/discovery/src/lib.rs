@@ -5,12 +5,14 @@ pub mod directory;
 mod resource_types;
 mod route53;
 mod servicediscovery;
+mod stored;
 
 /// The wires of this crate's services.
 pub mod proto {
     include!(concat!(env!("OUT_DIR"), "/proto.rs"));
 }
 
+use drydock_kit::taggable::Taggable;
 use drydock_kit::{Apply, AwsError, Integration, SCHEMA_CALLS, Scope, Service, State};
 use drydock_state::registries::Registry;
 use drydock_state::service_connect::Namespace;
@@ -22,6 +24,12 @@ pub static SERVICE: Service = Service {
     timers: &[servicediscovery::SETTLING],
     integration: Some(&Discovery),
     resource_types: &[resource_types::TYPES],
+    stored: stored::KINDS,
+    taggable: &[
+        Taggable::table("servicediscovery", &servicediscovery::TABLE),
+        route53::tagged::ZONES,
+        route53::tagged::HEALTH_CHECKS,
+    ],
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_CALLS)
 };
 

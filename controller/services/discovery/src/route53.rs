@@ -3,6 +3,7 @@
 mod global;
 mod recorded;
 pub(crate) mod restrictions;
+pub(crate) mod tagged;
 mod zones;
 
 use std::collections::BTreeMap;

@@ -31,8 +31,10 @@ mod resource_types;
 mod route_associations;
 mod route_tables;
 mod routes;
+mod stored;
 mod subnet_ranges;
 mod subnets;
+mod tagged;
 mod tags;
 mod tokens;
 mod vpc_attributes;
@@ -116,7 +118,6 @@ pub static SERVICE: Service = Service {
     internal: &[(managed::STEP, managed::writes::apply_step), (volumes::STEP, volumes::take_step)],
     timers: &[autoscaling::machines::TIMER, Timer::of::<proto::state::ProviderFleet>(), volumes::TIMER],
     integration: Some(&integration::Ec2),
-    tagged: all_tagged,
     resource_types: &[
         resource_types::network::TYPES,
         resource_types::security::TYPES,
@@ -124,6 +125,8 @@ pub static SERVICE: Service = Service {
         resource_types::connections::TYPES,
     ],
     restrictions: &[&policy_rules::ENDPOINT],
+    stored: stored::KINDS,
+    taggable: tagged::TAGGABLE,
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |path| match path {
         managed::STEP | volumes::STEP => SCHEMA_KEPT_DATA,
         _ => SCHEMA_CALLS,

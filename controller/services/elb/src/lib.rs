@@ -31,6 +31,8 @@ mod resource_types;
 pub mod routing;
 mod rules;
 mod screening;
+mod stored;
+mod tagged;
 mod tags;
 mod target_group_attributes;
 mod target_groups;
@@ -110,8 +112,9 @@ pub static SERVICE: Service = Service {
         DocumentKind::of::<state::TrustStoreRow>(),
     ],
     integration: Some(&Balancing),
-    tagged: |query| [tags::all_tagged(query), acm::all_tagged(query)].concat(),
     resource_types: &[resource_types::TYPES],
+    stored: stored::KINDS,
+    taggable: tagged::TAGGABLE,
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, first_schema)
 };
 

@@ -49,7 +49,10 @@ fn tags_of(state: &State, scope: &Scope, arn: &str) -> Vec<Tag> {
 
 pub(crate) fn all_tagged(query: &Query<'_>) -> Vec<Tagged> {
     let tagged = |found: TagDescription| {
-        let noun = found.resource_arn().rsplit(':').next().and_then(|path| path.split('/').next()).unwrap_or_default();
+        let path = found.resource_arn().rsplit(':').next().unwrap_or_default();
+        // A filter can also name the type of a load balancer, as in `loadbalancer/app`.
+        let parts = if path.starts_with("loadbalancer/") { 2 } else { 1 };
+        let noun = path.split('/').take(parts).collect::<Vec<_>>().join("/");
         let tags = found.tags.iter().map(|tag| (tag.key(), tag.value()));
         Tagged::new(found.resource_arn().to_owned(), &format!("elasticloadbalancing:{noun}"), tags)
     };

@@ -15,6 +15,8 @@ mod role_policies;
 mod role_reading;
 mod roles;
 mod service_linked_role;
+mod stored;
+mod tagged;
 
 /// The types that are generated from this crate's .proto files.
 pub mod proto {
@@ -65,6 +67,8 @@ pub static SERVICE: Service = Service {
         &policy_rules::OF_USER,
         &policy_rules::OF_GROUP,
     ],
+    stored: stored::KINDS,
+    taggable: tagged::TAGGABLE,
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, first_schema)
 };
 

@@ -24,6 +24,7 @@ pub mod proto {
 }
 
 use drydock_kit::Origin::Aws;
+use drydock_kit::taggable::{Notation, Taggable};
 use drydock_kit::{
     Apply, AwsError, DocumentKind, Integration, Query, Rpc, SCHEMA_KEPT_DATA, Scope, Service, State, Timer,
     apply_message, operations,
@@ -65,7 +66,7 @@ pub static SERVICE: Service = Service {
     ],
     timers: &[Timer::of::<IngressGateway>(), Timer::of::<ServiceIngress>()],
     integration: Some(&Ingress),
-    tagged: gateways::all_tagged,
+    taggable: &[Taggable::new("ecs", Notation::ECS).under("gateway/").listed_by(gateways::all_tagged)],
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_KEPT_DATA)
 };
 

@@ -15,6 +15,7 @@ pub mod outbox;
 pub mod pages;
 pub mod pattern;
 pub mod policies;
+mod reader;
 mod registry;
 pub mod resources;
 pub mod restrictions;
@@ -22,7 +23,9 @@ mod rpc;
 mod service;
 pub mod shards;
 pub mod shares;
+pub mod stored;
 pub mod table;
+pub mod taggable;
 pub mod tags;
 
 /// The rpcs that carry the operations of tables, and the documents that tables store.
@@ -44,6 +47,7 @@ pub use drydock_state::timer::{Actor, Next, Refusal, Timed, Timer};
 pub use drydock_state::{Apply, ClockShift, Document, DocumentKind, Keys, Millis, Outcome, State};
 pub use keyring::{Keyring, MockKeyring};
 pub use leader::{Leader, Requester, Write};
+pub use reader::{Reader, Unreadable};
 pub use registry::Registry;
 pub use restrictions::{Concern, Restriction};
 pub use rpc::{DynMessage, Handler, Rpc, apply_message, convert};

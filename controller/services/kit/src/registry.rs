@@ -12,6 +12,7 @@ use prost::Message as _;
 
 use crate::proto::recorded::WriteResourceRequest;
 use crate::table::{self, Table};
+use crate::taggable::Taggable;
 use crate::{
     Api, Apply, AwsError, Call, DocumentKind, Handler, Integration, Outcome, Query, Restriction, Rpc, SCHEMA_CALLS,
     SCHEMA_STRICTER, Scope, Service, State, Timer,
@@ -91,6 +92,11 @@ impl Registry {
     #[must_use]
     pub fn table(&self, package: &str) -> Option<&'static Table> {
         self.tables().find(|table| table.name == package)
+    }
+
+    /// All declarations for the Resource Groups Tagging API.
+    pub fn taggable(&self) -> impl Iterator<Item = &'static Taggable> + use<> {
+        self.services().flat_map(|service| service.taggable)
     }
 
     /// All restrictions.

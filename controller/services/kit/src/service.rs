@@ -5,9 +5,9 @@ use drydock_state::Answer;
 use crate::activation::Activatable;
 use crate::resources::ResourceType;
 use crate::table::{Described, Table};
+use crate::taggable::Taggable;
 use crate::{
-    Apply, AwsError, DocumentKind, ExceptionName, Integration, Leader, Protocol, Query, Restriction, Rpc, Tagged,
-    Timer, Write,
+    Apply, AwsError, DocumentKind, ExceptionName, Integration, Leader, Protocol, Restriction, Rpc, Timer, Write, stored,
 };
 
 /// A write that no client can make: the name that it has in the log, and its function, which takes the encoded request.
@@ -36,8 +36,12 @@ pub struct Service {
     pub timers: &'static [Timer],
     /// Its answers to the questions of ECS and other services.
     pub integration: Option<&'static dyn Integration>,
-    /// The region's resources, for the Resource Groups Tagging API.
-    pub tagged: fn(&Query<'_>) -> Vec<Tagged>,
+    /// The resources that the Resource Groups Tagging API lists and tags.
+    pub taggable: &'static [Taggable],
+    /// The settings that have no effect here, which `drydock check` lists.
+    pub stored: &'static [stored::Kind],
+    /// The same for the settings under which tasks start.
+    pub stored_in_tasks: &'static [stored::InTasks],
     /// The recorded resources that applications rely on.
     pub described: &'static [Described],
     /// The kinds that `drydock automation` lists and activates.
@@ -69,7 +73,9 @@ impl Service {
             kinds: &[],
             timers: &[],
             integration: None,
-            tagged: |_| Vec::new(),
+            taggable: &[],
+            stored: &[],
+            stored_in_tasks: &[],
             described: &[],
             activatable: &[],
             resource_types: &[],

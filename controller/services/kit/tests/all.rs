@@ -5,4 +5,5 @@ mod lists;
 mod patterns;
 mod patterns_against_reference;
 mod shards;
+mod stored;
 mod timers;

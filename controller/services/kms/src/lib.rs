@@ -22,6 +22,7 @@ pub mod proto {
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use drydock_kit::Origin::{self, Aws};
+use drydock_kit::taggable::Taggable;
 use drydock_kit::{AwsError, DocumentKind, Integration, Millis, SCHEMA_KEPT_DATA, Service, State, Timer, refused};
 use drydock_state::row::Sealed;
 pub use imports::import_target;
@@ -48,6 +49,7 @@ pub static SERVICE: Service = Service {
         &rules::ALIAS_AS_ID,
     ],
     resource_types: &[resource_types::TYPES],
+    taggable: &[Taggable::table("kms", &table::TABLE).named_in("KeyId")],
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_KEPT_DATA)
 };
 

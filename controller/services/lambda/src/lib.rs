@@ -22,7 +22,9 @@ pub mod runtimes;
 mod safeguards;
 mod settings;
 mod signing;
+mod stored;
 pub mod streams;
+mod tagged;
 mod target;
 mod task;
 pub mod transitions;
@@ -98,10 +100,11 @@ pub static SERVICE: Service = Service {
     ],
     timers: &[Timer::of::<LambdaEvent>()],
     integration: Some(&Functions),
-    tagged,
     on_leader: provision::on_leader,
     restrictions: &restrictions::ALL,
     resource_types: &[resource_types::TYPES],
+    stored: stored::KINDS,
+    taggable: tagged::TAGGABLE,
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, first_schema)
 };
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use drydock_kit::Origin::{self, Aws};
 use drydock_kit::tags::{self, Problem, TAGS_MAX};
-use drydock_kit::{Apply, AwsError, Query, SCHEMA_KEPT_DATA, Tagged};
+use drydock_kit::{Apply, AwsError, Query, SCHEMA_KEPT_DATA};
 use drydock_state::Fail;
 
 use crate::names::Name;
@@ -89,18 +89,6 @@ pub(crate) fn list_tags(query: &Query<'_>, request: &ListTagsRequest) -> Result<
         None => Name::unqualified(query.scope, request.resource())?.function(query.state)?.tags,
     };
     Ok(ListTagsResponse { tags })
-}
-
-pub(crate) fn tagged(query: &Query<'_>) -> Vec<Tagged> {
-    let tagged = |function: &LambdaFunction| {
-        let name = Name { scope: query.scope, function: &function.name, qualifier: None };
-        Tagged::new(
-            name.arn(),
-            "lambda:function",
-            function.tags.iter().map(|(key, value)| (key.as_str(), value.as_str())),
-        )
-    };
-    query.state.documents(query.scope, "").iter().map(tagged).collect()
 }
 
 fn reserve(apply: &mut Apply<'_>, name: &str, reserved: Option<u32>) -> Result<(), Fail> {

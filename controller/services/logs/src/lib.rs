@@ -6,6 +6,7 @@ pub mod filters;
 pub mod firehose;
 mod logs;
 mod policy_rules;
+pub mod stored;
 
 /// The types that are generated from this crate's .proto files.
 pub mod proto {
@@ -16,6 +17,7 @@ use std::collections::BTreeMap;
 use std::io::Write as _;
 
 use drydock_kit::table::Described;
+use drydock_kit::taggable::{Notation, Taggable};
 use drydock_kit::{
     Apply, DocumentKind, Integration, Query, SCHEMA_KEPT_DATA, Scope, Service, ServiceProblem, State, StreamConsumer,
     apply_message,
@@ -58,6 +60,14 @@ pub static SERVICE: Service = Service {
         &firehose::HTTPS_ONLY,
     ],
     resource_types: &[logs::TYPES, firehose::TYPES],
+    stored: stored::KINDS,
+    taggable: &[
+        Taggable { notation: Notation::LOGS, ..Taggable::table("logs", &logs::TABLE) },
+        Taggable::table("firehose", &firehose::TABLE)
+            .written_by("TagDeliveryStream", "UntagDeliveryStream")
+            .named_in("DeliveryStreamName")
+            .by_name(),
+    ],
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_KEPT_DATA)
 };
 

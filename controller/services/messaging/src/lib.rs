@@ -8,6 +8,8 @@ mod resource_types;
 mod sns;
 mod sqs;
 mod storage;
+mod stored;
+mod tagged;
 
 /// The types that are generated from this crate's .proto files.
 pub mod proto {
@@ -56,6 +58,8 @@ pub static SERVICE: Service = Service {
         &sns::refusals::TAGS,
     ],
     resource_types: &[resource_types::TYPES],
+    stored: stored::KINDS,
+    taggable: tagged::TAGGABLE,
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_STRICTER)
 };
 

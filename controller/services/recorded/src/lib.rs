@@ -9,6 +9,8 @@ mod policy_rules;
 mod redshift;
 mod resource_types;
 mod ssm;
+mod stored;
+mod tagged;
 mod wafv2;
 mod xray;
 
@@ -36,6 +38,8 @@ pub static SERVICE: Service = Service {
     described: descriptions::DESCRIBED,
     resource_types: &[cloudfront::TYPES, ssm::TYPES, resource_types::TYPES],
     restrictions: &[&policy_rules::FILE_SYSTEM, &policy_rules::SECRET],
+    stored: stored::KINDS,
+    taggable: tagged::TAGGABLE,
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_CALLS)
 };
 

@@ -21,6 +21,7 @@ mod resource_types;
 mod restrictions;
 mod results;
 mod sdk;
+pub mod stored;
 mod table;
 pub mod traces;
 mod validation;
@@ -32,6 +33,7 @@ pub mod proto {
 }
 
 pub use calls::waiting_task;
+use drydock_kit::taggable::Taggable;
 use drydock_kit::{
     Apply, AwsError, ClockShift, DocumentKind, Integration, Outcome, Query, SCHEMA_KEPT_DATA, SCHEMA_STRICTER, Service,
     ServiceProblem, State, Timer, apply_message, hex,
@@ -74,6 +76,8 @@ pub static SERVICE: Service = Service {
     integration: Some(&Workflows),
     resource_types: &[resource_types::TYPES],
     restrictions: restrictions::ALL,
+    stored: stored::KINDS,
+    taggable: &[Taggable::table("states", &table::TABLE)],
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |path| {
         if path == sdk::RESPONSE { SCHEMA_KEPT_DATA } else { SCHEMA_STRICTER }
     })

@@ -8,6 +8,7 @@ mod ecr;
 mod policy_rules;
 mod resource_types;
 mod s3;
+mod stored;
 
 /// The types that are generated from this crate's .proto files.
 pub mod proto {
@@ -17,6 +18,7 @@ pub mod proto {
 use drydock_kit::Origin::Aws;
 use drydock_kit::table::Members;
 use drydock_kit::table::rows::text;
+use drydock_kit::taggable::Taggable;
 use drydock_kit::{AwsError, DocumentKind, SCHEMA_FAIR_STORES, SCHEMA_KEPT_DATA, Service, Timer, refused};
 use proto::state::{
     BucketNotification, BucketNotifier, NotificationBacklog, NotificationChannel, TableContents, TableItem,
@@ -91,6 +93,12 @@ pub static SERVICE: Service = Service {
     described: s3::DESCRIBED,
     integration: Some(&blobs::Stored),
     resource_types: &[resource_types::TYPES, dynamodb::TYPES, ecr::TYPES],
+    stored: stored::KINDS,
+    taggable: &[
+        Taggable::table("ecr", &ecr::TABLE),
+        Taggable::table("dynamodb", &dynamodb::TABLE),
+        s3::tagged::BUCKETS,
+    ],
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |write| {
         if write == dynamodb::commit::ATTEMPT_IN_RESERVE { SCHEMA_FAIR_STORES } else { SCHEMA_KEPT_DATA }
     })

@@ -10,6 +10,7 @@ mod reading;
 mod resharding;
 mod resource_types;
 mod settings;
+mod stored;
 mod streams;
 mod table;
 
@@ -19,6 +20,7 @@ pub mod proto {
 }
 
 use drydock_kit::Origin;
+use drydock_kit::taggable::Taggable;
 use drydock_kit::{AwsError, DocumentKind, SCHEMA_KEPT_DATA, Service, refused};
 use proto::state::{KinesisAttachments, KinesisConsumer, KinesisStream};
 
@@ -30,9 +32,10 @@ pub static SERVICE: Service = Service {
         DocumentKind::of::<KinesisConsumer>(),
         DocumentKind::of::<KinesisAttachments>(),
     ],
-    tagged: attachments::tagged,
     resource_types: &[resource_types::TYPES],
     restrictions: &[&policy_rules::POLICY],
+    stored: stored::KINDS,
+    taggable: &[Taggable::table("kinesis", &table::KINESIS).listed_by(attachments::tagged)],
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_KEPT_DATA)
 };
 

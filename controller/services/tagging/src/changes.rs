@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use drydock_kit::Origin::{self, Aws, Gap};
-use drydock_kit::Premise;
-use drydock_kit::{Apply, AwsError, Scope, State};
+use drydock_kit::taggable::{Change, Retagging, Taggable, Writes};
+use drydock_kit::{Apply, AwsError, Premise, Query, Registry};
 use drydock_policy::Arn;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::proto::resourcegroupstaggingapi::{
     TagResourcesInput, TagResourcesOutput, UntagResourcesInput, UntagResourcesOutput,
@@ -15,108 +15,106 @@ use crate::proto::resourcegroupstaggingapi::{
 /// Resources of one request, as on AWS. A request with more is refused.
 const RESOURCES_MAX: usize = 20;
 
-/// What happens to the tags of each resource.
-#[derive(Clone, Copy)]
-pub enum Change<'a> {
-    /// These tags are set.
-    Add(&'a BTreeMap<String, String>),
-    /// The tags with these keys are removed.
-    Remove(&'a [String]),
-}
-
 /// A request to the service that has a resource.
-pub struct Call<'a> {
-    /// The service's name in ARNs and signatures.
-    pub service: &'a str,
+pub struct Call {
+    /// The service's name in signatures.
+    pub signing: &'static str,
     /// The service's package.
-    pub package: &'a str,
+    pub package: &'static str,
     /// AWS's name of the operation.
     pub operation: &'static str,
     /// The request.
     pub fields: Value,
+    /// The request goes to the controller's own region instead of the caller's.
+    pub is_at_home: bool,
+    /// The request is an update that changes nothing, which some services refuse. It needs permission, but must not be sent.
+    pub changes_nothing: bool,
 }
 
-impl Change<'_> {
-    /// Checks a request for these resources.
-    ///
-    /// # Errors
-    /// `InvalidParameterException`.
-    pub fn check(self, arns: &[String]) -> Result<(), AwsError> {
-        let has_tags = match self {
-            Self::Add(tags) => !tags.is_empty(),
-            Self::Remove(keys) => !keys.is_empty(),
-        };
-        if has_tags && (1..=RESOURCES_MAX).contains(&arns.len()) {
-            return Ok(());
-        }
-        Err(AwsError::invalid_parameter(Aws, format!("The request needs a tag, and 1 to {RESOURCES_MAX} resources.")))
+/// Checks a request for these resources.
+///
+/// # Errors
+/// `InvalidParameterException`.
+pub fn check(change: Change<'_>, arns: &[String]) -> Result<(), AwsError> {
+    let has_tags = match change {
+        Change::Add(tags) => !tags.is_empty(),
+        Change::Remove(keys) => !keys.is_empty(),
+    };
+    if has_tags && (1..=RESOURCES_MAX).contains(&arns.len()) {
+        return Ok(());
     }
+    Err(AwsError::invalid_parameter(Aws, format!("The request needs a tag, and 1 to {RESOURCES_MAX} resources.")))
+}
 
-    /// The call for one resource. The services are those whose resources GetResources lists.
-    ///
-    /// # Errors
-    /// The resource belongs to another service, region or account.
-    pub fn call<'a>(self, state: &State, scope: &Scope, arn: &'a str) -> Result<Call<'a>, AwsError> {
-        let (service, resource) = match Arn::parse(arn) {
-            Some(Arn { service, region, account, resource, .. })
-                if region == scope.region && account == scope.account =>
-            {
-                (service, resource)
-            }
-            _ => {
-                return Err(AwsError::invalid_parameter(
-                    Origin::Given(Premise::Scope),
-                    "The ARN must name the request's region and account.",
-                ));
-            }
-        };
-        let id = resource.split_once('/').map_or(resource, |(_, id)| id);
-        let usual = ["TagResource", "UntagResource"];
-        let (operations, mut fields) = match service {
-            "ecs" | "logs" => (usual, json!({ "resourceArn": arn })),
-            "codedeploy" => (usual, json!({ "ResourceArn": arn })),
-            "kinesis" => (usual, json!({ "ResourceARN": arn })),
-            "secretsmanager" => (usual, json!({ "SecretId": arn })),
-            "acm" => (["AddTagsToCertificate", "RemoveTagsFromCertificate"], json!({ "CertificateArn": arn })),
-            "ec2" => (["CreateTags", "DeleteTags"], json!({ "Resources": [id] })),
-            "elasticloadbalancing" => (["AddTags", "RemoveTags"], json!({ "ResourceArns": [arn] })),
-            "ssm" if resource.starts_with("parameter/") => {
-                // The names `a` and `/a` have the same ARN.
-                let name = if state.parameter(scope, id).is_some() { id.to_owned() } else { format!("/{id}") };
-                (
-                    ["AddTagsToResource", "RemoveTagsFromResource"],
-                    json!({ "ResourceType": "Parameter", "ResourceId": name }),
-                )
-            }
-            _ => {
-                return Err(AwsError::invalid_parameter(
-                    Gap,
-                    "Drydock tags this resource only through its own service.",
-                ));
-            }
-        };
-        let (name, tags) = self.field(service);
-        fields[name] = tags;
-        let package = if service == "elasticloadbalancing" { "elasticloadbalancingv2" } else { service };
-        Ok(Call { service, package, operation: operations[usize::from(matches!(self, Self::Remove(_)))], fields })
-    }
-
-    /// The tags or keys in a service's own notation.
-    fn field(self, service: &str) -> (&'static str, Value) {
-        match (self, service) {
-            (Self::Add(tags), "logs") => ("tags", json!(tags)),
-            (Self::Add(tags), "kinesis") => ("Tags", json!(tags)),
-            (Self::Add(tags), "ecs") => {
-                ("tags", tags.iter().map(|(key, value)| json!({ "key": key, "value": value })).collect())
-            }
-            (Self::Add(tags), _) => {
-                ("Tags", tags.iter().map(|(key, value)| json!({ "Key": key, "Value": value })).collect())
-            }
-            (Self::Remove(keys), "ecs" | "logs") => ("tagKeys", json!(keys)),
-            (Self::Remove(keys), "acm" | "ec2") => ("Tags", keys.iter().map(|key| json!({ "Key": key })).collect()),
-            (Self::Remove(keys), _) => ("TagKeys", json!(keys)),
+/// The call that changes the tags of one resource.
+///
+/// # Errors
+/// No service declares the resource, or the resource isn't in the request's region and account.
+pub fn call(query: &Query<'_>, arn: &str, change: Change<'_>) -> Result<Call, AwsError> {
+    let (taggable, path) = owner(query, arn)?;
+    let all_tags;
+    let mut changes_nothing = false;
+    let (operation, change) = match (taggable.writes, change) {
+        (Writes::Pair(operation, _), Change::Add(_)) | (Writes::Pair(_, operation), Change::Remove(_)) => {
+            (operation, change)
         }
+        (Writes::Replace(operation), _) => {
+            let before = tags_of(taggable, query, arn).ok_or_else(|| {
+                AwsError::invalid_parameter(Origin::missing(&arn), "The resource doesn't exist in this region.")
+            })?;
+            all_tags = changed(before.clone(), change);
+            changes_nothing = all_tags == before;
+            (operation, Change::Add(&all_tags))
+        }
+    };
+    // The registry has no `Api` for the built-in services, which sign with their names in ARNs.
+    let api = Registry::of(query.state).apis().find(|api| api.package == taggable.package);
+    Ok(Call {
+        signing: api.map_or(taggable.service, |api| api.signing),
+        package: taggable.package,
+        operation,
+        fields: (taggable.request)(&Retagging { query, arn, path, change, notation: taggable.notation }),
+        is_at_home: taggable.is_kept_at_home,
+        changes_nothing,
+    })
+}
+
+/// The declaration for an ARN, and the part of the ARN that follows its prefix.
+fn owner<'a>(query: &Query<'_>, arn: &'a str) -> Result<(&'static Taggable, &'a str), AwsError> {
+    let elsewhere = || {
+        AwsError::invalid_parameter(
+            Origin::Given(Premise::Scope),
+            "The ARN must name the request's region and account.",
+        )
+    };
+    let Arn { service, region, account, resource, .. } = Arn::parse(arn).ok_or_else(elsewhere)?;
+    let of_service = Registry::of(query.state).taggable().filter(|taggable| taggable.service == service);
+    let candidates = of_service.filter_map(|taggable| Some((taggable, resource.strip_prefix(taggable.prefix)?)));
+    // Two versions of an API can have ARNs of the same form.
+    let has_it = |taggable| tags_of(taggable, query, arn).is_some();
+    let (taggable, path) = candidates
+        .max_by(|(left, _), (right, _)| {
+            left.prefix.len().cmp(&right.prefix.len()).then_with(|| has_it(*left).cmp(&has_it(*right)))
+        })
+        .ok_or_else(|| AwsError::invalid_parameter(Gap, "Drydock tags this resource only through its own service."))?;
+    let fits = |part: &str, own: &str| part == own || (part.is_empty() && taggable.has_short_arns);
+    if fits(region, &query.scope.region) && fits(account, &query.scope.account) {
+        Ok((taggable, path))
+    } else {
+        Err(elsewhere())
     }
+}
+
+fn tags_of(taggable: &Taggable, query: &Query<'_>, arn: &str) -> Option<BTreeMap<String, String>> {
+    Some(taggable.list(query).into_iter().find(|resource| resource.arn == arn)?.tags.into_iter().collect())
+}
+
+fn changed(mut tags: BTreeMap<String, String>, change: Change<'_>) -> BTreeMap<String, String> {
+    match change {
+        Change::Add(added) => tags.extend(added.clone()),
+        Change::Remove(keys) => tags.retain(|key, _| !keys.contains(key)),
+    }
+    tags
 }
 
 /// A workflow's or a schedule's call is a single entry of the log, so it can't be divided.

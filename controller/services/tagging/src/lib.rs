@@ -47,8 +47,11 @@ const TAGS_MAX: usize = 500;
 
 /// The region's resources that have tags.
 fn all(query: &Query<'_>) -> Vec<Tagged> {
-    let of_services = Registry::of(query.state).services().flat_map(|service| (service.tagged)(query));
-    query.tagged().into_iter().chain(of_services).filter(|one| !one.tags.is_empty()).collect()
+    Registry::of(query.state)
+        .taggable()
+        .flat_map(|taggable| taggable.list(query))
+        .filter(|one| !one.tags.is_empty())
+        .collect()
 }
 
 /// Whether a resource has a tag that a filter wants: any value where it names none.
@@ -59,9 +62,9 @@ fn fits(resource: &Tagged, filter: &TagFilter) -> bool {
     resource.tags.iter().any(has)
 }
 
-/// Whether a resource is of a type: `ecs`, or `ecs:service`.
+/// Whether a resource is of a type, which has the form `SERVICE`, `SERVICE:TYPE` or `SERVICE:TYPE/SUBTYPE`.
 fn is_of(resource: &Tagged, wanted: &str) -> bool {
-    resource.kind == wanted || resource.kind.split(':').next() == Some(wanted)
+    resource.kind.strip_prefix(wanted).is_some_and(|rest| rest.is_empty() || rest.starts_with([':', '/']))
 }
 
 fn get_resources(query: &Query<'_>, request: &GetResourcesInput) -> Result<GetResourcesOutput, AwsError> {

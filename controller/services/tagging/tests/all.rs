@@ -4,5 +4,5 @@
 mod resources;
 
 fn world() -> drydock_world::World {
-    drydock_world::World::with(&[&drydock_tagging::SERVICE])
+    drydock_world::World::with(&[&drydock_builtin::SERVICE, &drydock_tagging::SERVICE])
 }

@@ -14,7 +14,7 @@ const BUCKET: Purpose =
 const TRANSFORM: Purpose = Purpose::new("transform records", "All records fail with `Lambda.InvokeAccessDenied`.");
 
 pub(super) fn of_streams(account: &Account<'_>, calls: &mut Vec<Call>) -> Result<(), Unreadable> {
-    for stream in crate::stored::firehose_streams(account)? {
+    for stream in drydock_services::firehose_streams(&account.reader())? {
         let arn = text(&stream["DeliveryStreamARN"]);
         let owner =
             account.resource("AWS::KinesisFirehose::DeliveryStream", &arn, &text(&stream["DeliveryStreamName"]));

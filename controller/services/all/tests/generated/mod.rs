@@ -5,6 +5,9 @@ mod mutation;
 mod policies;
 mod released_leader;
 mod robustness;
+mod shapes;
+mod stored;
+mod taggable;
 mod transcript;
 mod zips;
 

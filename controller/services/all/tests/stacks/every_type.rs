@@ -8,23 +8,23 @@ use serde_json::{Value, json};
 
 use super::{Cloud, list};
 
-fn schema(type_name: &str) -> Value {
+pub(super) fn schema(type_name: &str) -> Value {
     let mut lines = include_str!("../../../cloudformation/src/schemas.txt").lines();
     let line = lines.find_map(|line| line.strip_prefix(type_name)?.strip_prefix(' '));
     line.map_or(Value::Null, |line| line.parse().unwrap())
 }
 
-/// Creates the resources that need no real controller, each with a tag and with the policy Retain.
-fn create(cloud: &mut Cloud) -> Vec<StackResource> {
+/// Creates the resources that need no real controller, each with its logical id in the tag `team`, and with the policy Retain.
+pub(super) fn create(cloud: &mut Cloud) -> Vec<StackResource> {
     let mut template = Template::parse(include_str!("../../../../../tests/templates/every-type.yaml")).unwrap().root;
-    for resource in template["Resources"].as_object_mut().unwrap().values_mut() {
+    for (id, resource) in template["Resources"].as_object_mut().unwrap() {
         resource["DeletionPolicy"] = "Retain".into();
         let schema = schema(&text(&resource["Type"]));
         let property = text(&schema["tags"]);
         if !property.is_empty() {
-            let tags = json!([{ "Key": "team", "Value": "shop", "PropagateAtLaunch": true }]);
+            let tags = json!([{ "Key": "team", "Value": id, "PropagateAtLaunch": true }]);
             resource["Properties"][&property] =
-                if schema["properties"][&property].is_array() { tags } else { json!({ "team": "shop" }) };
+                if schema["properties"][&property].is_array() { tags } else { json!({ "team": id }) };
         }
     }
     let mut request = Cloud::request("every", &template.to_string(), &[]);

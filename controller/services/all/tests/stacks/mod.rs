@@ -14,6 +14,7 @@ mod refactors;
 mod renames;
 mod sam;
 mod sam_translator;
+mod tags;
 mod templates;
 mod transforms;
 

@@ -12,7 +12,7 @@ use crate::last;
 const PAGE_MAX: usize = 100;
 
 /// The request's region, followed by the account's other regions. Entries before schema 7 see only their own.
-fn regions<'a>(records: &Records<'a>) -> Vec<Records<'a>> {
+pub(super) fn regions<'a>(records: &Records<'a>) -> Vec<Records<'a>> {
     let mut regions = vec![*records];
     for scope in records.state.scopes().filter(|_| records.state.schema() >= SCHEMA_KEPT_DATA) {
         if scope.account == records.scope.account && scope.region != records.scope.region {

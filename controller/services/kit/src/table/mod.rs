@@ -41,6 +41,8 @@ use crate::{Leader, Write};
 
 /// The path of the rpc that carries every write of a table.
 pub const WRITE: &str = WriteResourceRequest::PATH;
+/// The region that stands for the resources that have none, such as those of IAM and CloudFront.
+pub const GLOBAL_REGION: &str = "us-east-1";
 const OPERATIONS: &[Rpc] = proto::recorded_operations!(operations!);
 
 pub(crate) static SERVICE: Service = Service {
@@ -67,7 +69,7 @@ pub const fn timer(prefix: &'static str, next: fn(&drydock_state::row::DocumentR
 #[must_use]
 pub fn home(table: &Table, scope: &Scope) -> Scope {
     let is_global = table.endpoint.is_global && partition(&scope.region) == "aws";
-    Scope { region: if is_global { "us-east-1".to_owned() } else { scope.region.clone() }, ..scope.clone() }
+    Scope { region: if is_global { GLOBAL_REGION.to_owned() } else { scope.region.clone() }, ..scope.clone() }
 }
 
 /// Finds a write or a read.

@@ -15,6 +15,7 @@ mod objects;
 pub mod port;
 pub(crate) mod setting_rules;
 mod settings;
+pub(crate) mod tagged;
 mod tags;
 mod uploads;
 mod versions;

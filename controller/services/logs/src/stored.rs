@@ -1,28 +1,14 @@
-//! The stored-only settings of CloudWatch Logs and Firehose.
+//! The stored-only settings of Firehose, and of CloudWatch Logs except for its groups.
 
+use drydock_kit::Reader;
 use drydock_kit::resources::entries;
+use drydock_kit::stored::{Descriptions, Kind, Setting, Source};
 use serde_json::{Value, json};
-
-use super::{Kind, Setting, Source};
-use crate::{Account, Unreadable};
 
 const ACCOUNT_POLICY_TYPES: [&str; 6] =
     ["DATA_PROTECTION", "FIELD_INDEX", "METRIC_EXTRACTION", "RETENTION", "SUBSCRIPTION_FILTER", "TRANSFORMER"];
 
-pub(super) const KINDS: &[Kind] = &[
-    Kind {
-        resource_type: "AWS::Logs::LogGroup",
-        source: Source::Function(groups),
-        id: "logGroupArn",
-        name: "logGroupName",
-        settings: &[
-            Setting::at("kmsKeyId", "the logs aren't encrypted, and the key's policy isn't evaluated"),
-            Setting::at("logGroupClass", "most limits of the class don't apply").unless(&["STANDARD"]),
-            Setting::at("dataProtectionStatus", "nothing is masked or audited"),
-            Setting::at("indexPolicy", "queries read every event"),
-            Setting::at("transformer", "queries see the original events"),
-        ],
-    },
+pub(crate) const KINDS: &[Kind] = &[
     Kind {
         resource_type: "AWS::Logs::MetricFilter",
         source: Source::List { operation: "logs:DescribeMetricFilters", field: "metricFilters" },
@@ -96,40 +82,25 @@ pub(super) const KINDS: &[Kind] = &[
     },
 ];
 
-fn groups(account: &Account<'_>) -> Result<Vec<Value>, Unreadable> {
-    let query = &account.query;
-    let indexes: Vec<Value> = account.list("logs:DescribeIndexPolicies", json!({}), "indexPolicies")?;
-    let mut groups = Vec::new();
-    for row in query.state.scope_id(query.scope).into_iter().flat_map(|scope| query.state.log_groups(scope)) {
-        let mut group = json!(query.render_log_group(row));
-        let arn = group["logGroupArn"].clone();
-        group["indexPolicy"] = indexes.iter().any(|policy| policy["logGroupIdentifier"] == arn).into();
-        group["transformer"] = match account.read::<Value>("logs:GetTransformer", &json!({ "logGroupIdentifier": arn }))
-        {
-            Err(error) if error.is("ResourceNotFoundException") => Value::Null,
-            transformer => transformer?,
-        };
-        groups.push(group);
-    }
-    Ok(groups)
-}
-
 /// The descriptions of the region's Firehose streams.
-pub(crate) fn firehose_streams(account: &Account<'_>) -> Result<Vec<Value>, Unreadable> {
+///
+/// # Errors
+/// A read has failed.
+pub fn firehose_streams(reader: &Reader<'_>) -> Descriptions {
     let names: Vec<String> =
-        account.list("firehose:ListDeliveryStreams", json!({ "Limit": 10_000 }), "DeliveryStreamNames")?;
+        reader.list("firehose:ListDeliveryStreams", json!({ "Limit": 10_000 }), "DeliveryStreamNames")?;
     let mut streams = Vec::new();
     for name in names {
         let mut response: Value =
-            account.read("firehose:DescribeDeliveryStream", &json!({ "DeliveryStreamName": name }))?;
+            reader.read("firehose:DescribeDeliveryStream", &json!({ "DeliveryStreamName": name }))?;
         streams.push(response["DeliveryStreamDescription"].take());
     }
     Ok(streams)
 }
 
 /// Each stream with the fields of its destination, whatever the destination's kind.
-fn firehose_settings(account: &Account<'_>) -> Result<Vec<Value>, Unreadable> {
-    let mut streams = firehose_streams(account)?;
+fn firehose_settings(reader: &Reader<'_>) -> Descriptions {
+    let mut streams = firehose_streams(reader)?;
     for stream in &mut streams {
         let destinations = stream["Destinations"].take();
         for (name, value) in entries(&destinations[0]).flat_map(|(_, fields)| entries(fields)) {
@@ -139,11 +110,11 @@ fn firehose_settings(account: &Account<'_>) -> Result<Vec<Value>, Unreadable> {
     Ok(streams)
 }
 
-fn account_policies(account: &Account<'_>) -> Result<Vec<Value>, Unreadable> {
+fn account_policies(reader: &Reader<'_>) -> Descriptions {
     let mut policies = Vec::new();
     for policy_type in ACCOUNT_POLICY_TYPES {
         let request = json!({ "policyType": format!("{policy_type}_POLICY") });
-        policies.extend(account.list::<Value>("logs:DescribeAccountPolicies", request, "accountPolicies")?);
+        policies.extend(reader.list::<Value>("logs:DescribeAccountPolicies", request, "accountPolicies")?);
     }
     Ok(policies)
 }

@@ -1,11 +1,10 @@
 //! The stored-only settings of API Gateway, and the routes that edges keep closed.
 
+use drydock_kit::Reader;
+use drydock_kit::stored::{Descriptions, Kind, Setting, Source};
 use drydock_proto::edge::{Gateway, GatewayAuthorizerKind};
 use drydock_state::balancing::gateways;
 use serde_json::{Value, json};
-
-use super::{Kind, Setting, Source};
-use crate::{Account, Unreadable};
 
 const NO_LOGS: &str = "the API writes no logs";
 const NO_METRICS: &str = "the API has no metrics";
@@ -14,7 +13,7 @@ const UNSUPPORTED: Setting =
     Setting::at("Integration", "Drydock can't serve some routes, which respond with 501 and the reason");
 const SIGNED: Setting = Setting::at("AWS_IAM", "signatures aren't verified, so those routes refuse all requests");
 
-pub(super) const KINDS: &[Kind] = &[
+pub(crate) const KINDS: &[Kind] = &[
     Kind {
         resource_type: "AWS::ApiGateway::RestApi",
         source: Source::Function(rest_apis),
@@ -76,22 +75,22 @@ pub(super) const KINDS: &[Kind] = &[
 ];
 
 /// Adds the fields that [`UNSUPPORTED`] and [`SIGNED`] look at.
-fn mark_closed_routes(account: &Account<'_>, api: &mut Value, id_field: &str) {
-    let scope = account.query.scope;
+fn mark_closed_routes(reader: &Reader<'_>, api: &mut Value, id_field: &str) {
+    let scope = reader.query.scope;
     let partition = drydock_model::arn::partition(&scope.region);
     let id = drydock_kit::resources::text(&api[id_field]);
     let arn = format!("arn:{partition}:execute-api:{}:{}:{id}", scope.region, scope.account);
-    let Some(gateway) = account.query.state.document::<Gateway>(scope, &arn) else { return };
+    let Some(gateway) = reader.query.state.document::<Gateway>(scope, &arn) else { return };
     let mut authorizers = gateways::routes(&gateway).filter_map(|route| route.authorizer.as_ref());
     api["AWS_IAM"] = authorizers.any(|authorizer| authorizer.kind() == GatewayAuthorizerKind::Iam).into();
     api["Integration"] = gateways::routes(&gateway).any(|route| !route.unsupported.is_empty()).into();
 }
 
-fn rest_apis(account: &Account<'_>) -> Result<Vec<Value>, Unreadable> {
-    let mut apis: Vec<Value> = account.list("apigateway:GetRestApis", json!({}), "items")?;
+fn rest_apis(reader: &Reader<'_>) -> Descriptions {
+    let mut apis: Vec<Value> = reader.list("apigateway:GetRestApis", json!({}), "items")?;
     for api in &mut apis {
         let key = json!({ "restApiId": api["id"] });
-        let mut stages: Vec<Value> = account.list("apigateway:GetStages", key.clone(), "item")?;
+        let mut stages: Vec<Value> = reader.list("apigateway:GetStages", key.clone(), "item")?;
         for stage in &mut stages {
             // The path of a setting passes through lists, but not through maps.
             if let Value::Object(by_method) = stage["methodSettings"].take() {
@@ -100,22 +99,22 @@ fn rest_apis(account: &Account<'_>) -> Result<Vec<Value>, Unreadable> {
         }
         api["stages"] = stages.into();
         api["requestValidators"] =
-            account.list::<Value>("apigateway:GetRequestValidators", key.clone(), "items")?.into();
-        let responses = account.list::<Value>("apigateway:GetGatewayResponses", key, "items")?;
+            reader.list::<Value>("apigateway:GetRequestValidators", key.clone(), "items")?.into();
+        let responses = reader.list::<Value>("apigateway:GetGatewayResponses", key, "items")?;
         api["gatewayResponses"] =
             responses.into_iter().filter(|response| response["defaultResponse"] == false).collect();
-        mark_closed_routes(account, api, "id");
+        mark_closed_routes(reader, api, "id");
     }
     Ok(apis)
 }
 
-fn http_apis(account: &Account<'_>) -> Result<Vec<Value>, Unreadable> {
-    let mut apis: Vec<Value> = account.list("apigatewayv2:GetApis", json!({}), "Items")?;
+fn http_apis(reader: &Reader<'_>) -> Descriptions {
+    let mut apis: Vec<Value> = reader.list("apigatewayv2:GetApis", json!({}), "Items")?;
     for api in &mut apis {
         let key = json!({ "ApiId": api["ApiId"] });
-        api["Stages"] = account.list::<Value>("apigatewayv2:GetStages", key.clone(), "Items")?.into();
-        api["Integrations"] = account.list::<Value>("apigatewayv2:GetIntegrations", key, "Items")?.into();
-        mark_closed_routes(account, api, "ApiId");
+        api["Stages"] = reader.list::<Value>("apigatewayv2:GetStages", key.clone(), "Items")?.into();
+        api["Integrations"] = reader.list::<Value>("apigatewayv2:GetIntegrations", key, "Items")?.into();
+        mark_closed_routes(reader, api, "ApiId");
     }
     Ok(apis)
 }

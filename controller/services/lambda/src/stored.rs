@@ -1,13 +1,13 @@
-//! The stored-only settings of Lambda, and the custom resources whose providers didn't run.
+//! The stored-only settings of Lambda.
 
+use drydock_kit::Reader;
 use drydock_kit::resources::{items, text};
-use drydock_lambda::layers::is_foreign;
+use drydock_kit::stored::{Descriptions, Kind, Setting, Source};
 use serde_json::{Value, json};
 
-use super::{Kind, Setting, Source};
-use crate::{Account, Unreadable};
+use crate::layers::is_foreign;
 
-pub(super) const KINDS: &[Kind] = &[
+pub(crate) const KINDS: &[Kind] = &[
     Kind {
         resource_type: "AWS::Lambda::Function",
         source: Source::Function(functions),
@@ -37,18 +37,11 @@ pub(super) const KINDS: &[Kind] = &[
             Setting::at("ProvisionedPollerConfig", "the number of pollers doesn't change"),
         ],
     },
-    Kind {
-        resource_type: "AWS::CloudFormation::CustomResource",
-        source: Source::Function(|account| Ok(simulated_resources(account))),
-        id: "PhysicalResourceId",
-        name: "LogicalResourceId",
-        settings: &[Setting::resource("its provider's code didn't run on simulated agents")],
-    },
 ];
 
 /// Each function with the settings that other operations return. Layers and destinations that work are left out.
-fn functions(account: &Account<'_>) -> Result<Vec<Value>, Unreadable> {
-    let mut functions: Vec<Value> = account.list("lambda:ListFunctions", json!({}), "Functions")?;
+fn functions(reader: &Reader<'_>) -> Descriptions {
+    let mut functions: Vec<Value> = reader.list("lambda:ListFunctions", json!({}), "Functions")?;
     for function in &mut functions {
         let request = json!({ "FunctionName": function["FunctionName"] });
         for (operation, field) in [
@@ -57,22 +50,14 @@ fn functions(account: &Account<'_>) -> Result<Vec<Value>, Unreadable> {
             ("lambda:ListFunctionUrlConfigs", "FunctionUrlConfigs"),
             ("lambda:ListProvisionedConcurrencyConfigs", "ProvisionedConcurrencyConfigs"),
         ] {
-            function[field] = account.read::<Value>(operation, &request)?[field].take();
+            function[field] = reader.read::<Value>(operation, &request)?[field].take();
         }
         let layers = items(&function["Layers"]).iter().map(|layer| text(&layer["Arn"]));
-        function["Layers"] = layers.filter(|arn| is_foreign(account.query.scope, arn)).collect();
+        function["Layers"] = layers.filter(|arn| is_foreign(reader.query.scope, arn)).collect();
         let configs: Vec<Value> =
-            account.list("lambda:ListFunctionEventInvokeConfigs", request, "FunctionEventInvokeConfigs")?;
+            reader.list("lambda:ListFunctionEventInvokeConfigs", request, "FunctionEventInvokeConfigs")?;
         let destinations = configs.iter().map(|config| text(&config["DestinationConfig"]["OnFailure"]["Destination"]));
         function["OnFailure"] = destinations.filter(|arn| arn.contains(":s3:::")).collect();
     }
     Ok(functions)
-}
-
-fn simulated_resources(account: &Account<'_>) -> Vec<Value> {
-    let resources = account.stacks().iter().flat_map(|stack| stack.resources.values());
-    resources
-        .filter(|resource| resource.is_simulated())
-        .map(|resource| json!({ "PhysicalResourceId": resource.physical_id, "LogicalResourceId": resource.logical_id }))
-        .collect()
 }

@@ -1,15 +1,14 @@
 //! The stored-only settings of load balancers and their certificates.
 
+use drydock_kit::Reader;
+use drydock_kit::stored::{Descriptions, Kind, Setting, Source};
 use drydock_proto::elasticloadbalancingv2::Rule;
 use serde_json::{Value, json};
-
-use super::{Kind, Setting, Source};
-use crate::{Account, Unreadable};
 
 const NO_SIGN_IN: &str = "nobody can sign in, so requests get 401 unless OnUnauthenticatedRequest is allow";
 const NO_TOKENS: &str = "no token can be validated, so all requests get 401";
 
-pub(super) const KINDS: &[Kind] = &[
+pub(crate) const KINDS: &[Kind] = &[
     Kind {
         resource_type: "AWS::ElasticLoadBalancingV2::LoadBalancer",
         source: Source::Function(load_balancers),
@@ -71,18 +70,18 @@ pub(super) const KINDS: &[Kind] = &[
     },
 ];
 
-fn describe(account: &Account<'_>, plural: &str, request: Value) -> Result<Vec<Value>, Unreadable> {
-    account.list(&format!("elasticloadbalancingv2:Describe{plural}"), request, plural)
+fn describe(reader: &Reader<'_>, plural: &str, request: Value) -> Descriptions {
+    reader.list(&format!("elasticloadbalancingv2:Describe{plural}"), request, plural)
 }
 
-fn load_balancers(account: &Account<'_>) -> Result<Vec<Value>, Unreadable> {
-    let mut balancers = describe(account, "LoadBalancers", json!({}))?;
+fn load_balancers(reader: &Reader<'_>) -> Descriptions {
+    let mut balancers = describe(reader, "LoadBalancers", json!({}))?;
     for balancer in &mut balancers {
         let request = json!({ "LoadBalancerArn": balancer["LoadBalancerArn"] });
-        let mut reservation: Value = account.read("elasticloadbalancingv2:DescribeCapacityReservation", &request)?;
+        let mut reservation: Value = reader.read("elasticloadbalancingv2:DescribeCapacityReservation", &request)?;
         balancer["MinimumLoadBalancerCapacity"] = reservation["MinimumLoadBalancerCapacity"].take();
         for attribute in
-            account.list::<Value>("elasticloadbalancingv2:DescribeLoadBalancerAttributes", request, "Attributes")?
+            reader.list::<Value>("elasticloadbalancingv2:DescribeLoadBalancerAttributes", request, "Attributes")?
         {
             if let Some(logs) = attribute["Key"].as_str().and_then(|key| key.strip_suffix(".s3.enabled")) {
                 balancer[logs] = attribute["Value"].clone();
@@ -92,26 +91,26 @@ fn load_balancers(account: &Account<'_>) -> Result<Vec<Value>, Unreadable> {
     Ok(balancers)
 }
 
-fn listeners(account: &Account<'_>) -> Result<Vec<Value>, Unreadable> {
+fn listeners(reader: &Reader<'_>) -> Descriptions {
     let mut listeners = Vec::new();
-    for balancer in describe(account, "LoadBalancers", json!({}))? {
-        listeners.extend(describe(account, "Listeners", json!({ "LoadBalancerArn": balancer["LoadBalancerArn"] }))?);
+    for balancer in describe(reader, "LoadBalancers", json!({}))? {
+        listeners.extend(describe(reader, "Listeners", json!({ "LoadBalancerArn": balancer["LoadBalancerArn"] }))?);
     }
     Ok(listeners)
 }
 
 /// A default rule is reported with its listener.
-fn rules(account: &Account<'_>) -> Result<Vec<Value>, Unreadable> {
-    let rules: Vec<Rule> = account.query.state.documents(account.query.scope, "");
+fn rules(reader: &Reader<'_>) -> Descriptions {
+    let rules: Vec<Rule> = reader.query.state.documents(reader.query.scope, "");
     Ok(rules.iter().filter(|rule| !rule.is_default()).map(|rule| json!(rule)).collect())
 }
 
-fn certificates(account: &Account<'_>) -> Result<Vec<Value>, Unreadable> {
+fn certificates(reader: &Reader<'_>) -> Descriptions {
     let request = json!({ "Includes": { "keyTypes": ["RSA_2048", "EC_prime256v1", "EC_secp384r1"] } });
     let mut certificates = Vec::new();
-    for summary in account.list::<Value>("acm:ListCertificates", request, "CertificateSummaryList")? {
+    for summary in reader.list::<Value>("acm:ListCertificates", request, "CertificateSummaryList")? {
         let mut response: Value =
-            account.read("acm:DescribeCertificate", &json!({ "CertificateArn": summary["CertificateArn"] }))?;
+            reader.read("acm:DescribeCertificate", &json!({ "CertificateArn": summary["CertificateArn"] }))?;
         certificates.push(response["Certificate"].take());
     }
     Ok(certificates)

@@ -1,0 +1,15 @@
+//! The facts of the APIs whose operations the state implements itself: ECS, the parameters of Systems Manager, Secrets Manager and
+//! the groups of CloudWatch Logs.
+
+mod stored;
+mod tagged;
+
+use drydock_kit::{SCHEMA_CALLS, Service};
+
+/// The built-in APIs. Their writes are commands of the log, so this service has no operations.
+pub static SERVICE: Service = Service {
+    stored: stored::KINDS,
+    stored_in_tasks: stored::IN_TASKS,
+    taggable: tagged::TAGGABLE,
+    ..Service::new(&[], &[], |_| SCHEMA_CALLS)
+};
