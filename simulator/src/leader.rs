@@ -278,7 +278,7 @@ impl Leader {
             Who::Reconciler => self.reconciler.settled(&fate, now),
             Who::Liveness => drop(self.fleet.settled(&fate, now)),
             Who::Checkpoints => self.checkpoints.settled(&fate),
-            Who::Timers => {}
+            Who::Timers => self.timers.settled(&fate),
             Who::Reports => {
                 for ((key, session), ack) in self.reports.settled(fate, now) {
                     if let Some(conn) = self.fleet.numbered(key, session) {

@@ -2,13 +2,17 @@
 
 use std::cell::{Cell, RefCell};
 
+use drydock_kit::keyring::CertificateFlaw;
 use drydock_kit::{AwsError, ExceptionName, Keyring, Leader, Origin, Query, State};
-use drydock_requests::{Request, path};
-use drydock_state::Command;
+use drydock_requests::Request;
+use drydock_requests::path::{self, Decision};
 use drydock_state::row::Sealed;
 
 use crate::controller::KeyId;
 use crate::random::Random;
+
+/// The caller in the entries that record a broken restriction, as on a real controller.
+pub(crate) const RECORDER: &str = "checks";
 
 /// Why a request has no command.
 #[derive(Debug)]
@@ -24,15 +28,14 @@ impl From<AwsError> for Failure {
     }
 }
 
-/// The command for a request that has passed the entrance. `key` is present if the controller may seal values.
-pub(crate) fn command(query: Query<'_>, request: Request, key: Option<KeyId>, seed: u128) -> Result<Command, Failure> {
+/// The entries for a request that has passed the entrance. `key` is present if the controller may seal values.
+pub(crate) fn decide(query: Query<'_>, request: Request, key: Option<KeyId>, seed: u128) -> Result<Decision, Failure> {
     let vault = Vault { key, has_lacked_key: Cell::new(false), random: RefCell::new(Random::from_wide(seed)) };
     let decision = path::decide(&Leader::new(query, &vault, seed), request);
     if vault.has_lacked_key.get() {
         return Err(Failure::NoKey);
     }
-    // Only `drydock check` reads the records of restrictions.
-    Ok(decision?.command)
+    Ok(decision?)
 }
 
 /// Seals a value by putting the key's id before it, which lets the checks see who could read the value.
@@ -72,5 +75,59 @@ impl Keyring for Vault {
 
     fn certificate(&self, _: &State, _: &str, names: &[String]) -> Result<String, AwsError> {
         Ok(names.join(" "))
+    }
+
+    fn flaw_of(&self, _: &[u8], _: &[u8], _: &[u8]) -> Option<CertificateFlaw> {
+        None
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used, reason = "tests")]
+
+    use drydock_kit::Call;
+    use drydock_kit::restrictions::ToleratedRequest;
+    use drydock_requests::Request;
+    use drydock_state::Command;
+    use serde_json::{Value, json};
+
+    use crate::Plan;
+    use crate::rehearsal::scope;
+    use crate::world::World;
+
+    fn write(package: &str, operation: &str, fields: &Value) -> Command {
+        let request = Request::by_name(&drydock_services::ALL, package, operation, fields).unwrap();
+        Command::Call(Call { operation: request.method().to_owned(), request: request.encode() })
+    }
+
+    /// A table whose stream has no view type, which only AWS refuses.
+    fn table(name: &str) -> Value {
+        json!({
+            "TableName": name, "BillingMode": "PAY_PER_REQUEST", "KeySchema": [{ "AttributeName": "id", "KeyType": "HASH" }],
+            "AttributeDefinitions": [{ "AttributeName": "id", "AttributeType": "S" }], "StreamSpecification": { "StreamEnabled": true },
+        })
+    }
+
+    #[test]
+    fn the_successful_writes_of_clients_and_timers_leave_their_records() {
+        let mut world = World::new(1, Plan { agents: 0, ..Plan::calm() }).unwrap();
+        world.run_all_services();
+        world.clients.iter_mut().for_each(|client| client.rests = true);
+        world.run(10_000);
+        world.request(write("dynamodb", "CreateTable", &table("direct"))).unwrap();
+        let mut keyless = table("refused");
+        keyless["KeySchema"][0]["AttributeName"] = "other".into();
+        world.request(write("dynamodb", "CreateTable", &keyless)).unwrap_err();
+        let policy = json!({ "Statement": [{ "Effect": "Alow", "Principal": "*", "Action": "ecr:*" }] });
+        let properties = json!({ "RepositoryName": "stacked", "RepositoryPolicyText": policy });
+        let template = json!({ "Resources": { "It": { "Type": "AWS::ECR::Repository", "Properties": properties } } });
+        let stack = json!({ "StackName": "shop", "TemplateBody": template.to_string() });
+        world.request(write("cloudformation", "CreateStack", &stack)).unwrap();
+        world.run(10_000);
+
+        let records: Vec<ToleratedRequest> = world.state().unwrap().documents(&scope(), "");
+        let is_recorded = |name: &str| records.iter().any(|record| record.resource.ends_with(name));
+        assert_eq!(["direct", "refused", "stacked"].map(is_recorded), [true, false, true], "{records:?}");
     }
 }

@@ -8,20 +8,20 @@ use std::rc::Rc;
 use drydock_automation::metrics::Metrics;
 use drydock_kit::Origin;
 use drydock_kit::functions::{FunctionReply, Invocation};
-use drydock_kit::{AwsError, Query, Registry, refused};
+use drydock_kit::{AwsError, Call, Query, Registry, refused};
 use drydock_leader::timers::{Due, Timers, Turn};
-use drydock_leader::{Moment, Next, Proposal, Sight};
+use drydock_leader::{Fate, Moment, Next, Proposal, Sight};
 use drydock_requests::entrance;
 use drydock_state::containment::catch;
 use drydock_state::timer::Next as Action;
-use drydock_state::{Command, DocumentKey, Millis};
+use drydock_state::{Command, DocumentKey, Millis, Outcome};
 
 use crate::applications::UNRELIABLE_FUNCTION;
 use crate::bugs::Bug;
 use crate::controller::KeyId;
 use crate::leader::Want;
 use crate::random::Random;
-use crate::shell::{self, Failure};
+use crate::shell::{self, Failure, RECORDER};
 use crate::world::{Event, World};
 
 /// The time between two samples of the metrics in a night, in milliseconds.
@@ -87,10 +87,21 @@ pub(crate) struct TimerLoop {
     /// The entry at which nothing was due, and the time until which that holds.
     idle: Option<(u64, Option<Millis>)>,
     functions: BTreeMap<DocumentKey, RunningFunction>,
+    /// The records of the restrictions that the latest call breaks. They follow the call if it succeeds.
+    records: Vec<Call>,
 }
 
 impl TimerLoop {
     pub(crate) fn next(&mut self, host: Host<'_>, sight: &Sight<'_>, wants: &mut Vec<Want>) -> Next {
+        if let Some(record) = self.records.pop() {
+            let command = Command::Call(record);
+            return Next::Propose(Box::new(Proposal {
+                caller: RECORDER,
+                command,
+                now_ms: sight.now_ms,
+                seed: sight.seed,
+            }));
+        }
         let ended = self.functions.extract_if(.., |_, function| function.ends_at <= sight.now).next();
         if let Some((_, function)) = ended {
             let reply = invoke(function.invocation, host.bug, sight.seed, wants);
@@ -114,6 +125,12 @@ impl TimerLoop {
             wants.push(Want::Violation(format!("a timer is parked: {}", sight.state.describe_document(key))));
         }
         next
+    }
+
+    pub(crate) fn settled(&mut self, fate: &Fate) {
+        if !matches!(fate, Fate::Applied { outcome: Outcome::Done, .. }) {
+            self.records.clear();
+        }
     }
 
     /// The leader is polled after every message, and most messages change nothing for the timers.
@@ -148,8 +165,14 @@ impl TimerLoop {
             self.functions.entry(due.key.clone()).or_insert(RunningFunction { due, invocation, ends_at });
             return Next::Again;
         }
-        match shell::command(Query::at(sight.state, &due.scope, sight.now_ms), request, host.key, sight.seed) {
-            Ok(command) => propose_with_bug(host.bug, operation, &due, command, sight),
+        match shell::decide(Query::at(sight.state, &due.scope, sight.now_ms), request, host.key, sight.seed) {
+            Ok(decision) => {
+                let next = propose_with_bug(host.bug, operation, &due, decision.command, sight);
+                if matches!(next, Next::Propose(_)) {
+                    self.records = decision.records;
+                }
+                next
+            }
             Err(Failure::Refused(error)) => propose_for(&due, Err(error), sight),
             Err(Failure::NoKey) => Next::Again,
         }

@@ -5,10 +5,11 @@ use drydock_kit::{Leader, Query, Requester};
 use drydock_leader::timers::Due;
 use drydock_model::arn::Scope;
 use drydock_requests::{Request, Response, path};
-use drydock_state::{Command, Outcome, State};
+use drydock_state::{Command, State};
 use futures_util::future::BoxFuture;
 use http::Uri;
 use serde_json::Value;
+use tokio::runtime::{Handle, RuntimeFlavor};
 
 use crate::Host;
 use crate::host::answers::Answer;
@@ -60,8 +61,17 @@ impl Draft<'_> {
             has_blobs: true,
             requester: Some(Requester { principal: &caller.principal, authorize: &authorize }),
         };
-        Ok(path::command(&leader, request)?)
+        let is_slow = host.services().of(&request).decides_slowly();
+        let decide = || Ok(path::command(&leader, request)?);
+        if is_slow { beside_the_runtime(decide) } else { decide() }
     }
+}
+
+/// Lets another thread take over this worker's tasks, such as heartbeats. Tests run
+/// controllers on runtimes with one thread, which can't do that.
+fn beside_the_runtime<T>(work: impl FnOnce() -> T) -> T {
+    let has_workers = Handle::try_current().is_ok_and(|runtime| runtime.runtime_flavor() == RuntimeFlavor::MultiThread);
+    if has_workers { tokio::task::block_in_place(work) } else { work() }
 }
 
 /// Where timers' slow calls wait, beside the other timers.
@@ -91,7 +101,7 @@ pub enum LinkResponse {
 }
 
 /// Requests arrive here after the entrance and the authorization. A write passes `serve_write` or `serve_timer`, and then
-/// `prepare`, `command` and `written`. A read passes `serve_read` and `read`.
+/// `prepare`. No hook takes part in making its command or its response. A read passes `serve_read` and `read`.
 #[allow(unused_variables, reason = "the defaults ignore their arguments")]
 #[tonic::async_trait]
 pub trait Hooks: Send + Sync {
@@ -123,14 +133,9 @@ pub trait Hooks: Send + Sync {
         Ok(None)
     }
 
-    /// Makes a write's command by [`Draft::command`]. It may run more than once.
-    fn command(&self, host: &dyn Host, draft: Draft<'_>, request: Request) -> Result<Command, ApiError> {
-        draft.command(host, request)
-    }
-
-    /// The response to a write. `state` has seen its entry.
-    fn written(&self, state: &State, scope: &Scope, request: &Request, outcome: Outcome) -> Result<Response, ApiError> {
-        Ok(path::written(state, scope, request, outcome)?)
+    /// Whether the service's step on the leader can take seconds, as compiling a large template does on a busy machine.
+    fn decides_slowly(&self) -> bool {
+        false
     }
 
     /// Answers a read that doesn't come from the state, or else completes its request.

@@ -45,7 +45,7 @@ pub(super) async fn store(
 fn as_logged(host: &dyn Host, request: &Request, caller: &Caller) -> Result<Option<WriteResourceRequest>, ApiError> {
     let version = host.view().now();
     let draft = Draft { state: &version.state, caller, seed: host.seed() };
-    match host.services().of(request).command(host, draft, request.clone())? {
+    match draft.command(host, request.clone())? {
         Command::Call(call) if call.operation == table::WRITE => {
             WriteResourceRequest::decode(&*call.request).map(Some).map_err(|_| unexpected(request.name().1))
         }

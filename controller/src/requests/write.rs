@@ -124,7 +124,7 @@ impl Core {
                 }
                 outcome => {
                     self.outlast_race(request, &outcome).await;
-                    let response = hooks.written(&version.state, &caller.scope, request, outcome)?;
+                    let response = path::written(&version.state, &caller.scope, request, outcome)?;
                     restrictions::record(self, &caller.scope, records).await;
                     return Ok(Answer { response, index: proposed.index });
                 }
@@ -147,7 +147,7 @@ impl Core {
     fn earlier_attempt(&self, state: &State, request: &Request, caller: &Caller) -> Result<Option<Answer>, ApiError> {
         let earlier = caller.invocation.is_retry.then(|| self.invocations.find(caller.invocation.number)).flatten();
         let Some(Proposed { index, outcome }) = earlier else { return Ok(None) };
-        Ok(Some(Answer { response: self.services.of(request).written(state, &caller.scope, request, outcome)?, index }))
+        Ok(Some(Answer { response: path::written(state, &caller.scope, request, outcome)?, index }))
     }
 
     /// Until an upgrade from an earlier release has ended, a quick repetition of CreateService is refused as a race. The delay keeps a
@@ -166,7 +166,7 @@ impl Core {
     /// The command of a write as it is decided by a version of the state, with all that must not be in the log in the clear sealed.
     fn command(&self, state: &State, request: &Request, caller: &Caller, seed: u128) -> Result<Command, ApiError> {
         let request = self.in_words_of_all(request, &caller.scope);
-        self.services.of(&request).command(self, Draft { state, caller, seed }, request)
+        Draft { state, caller, seed }.command(self, request)
     }
 
     /// A write as every controller understands it: the first release finds deployments by their numbers alone.

@@ -24,6 +24,7 @@ use serde_json::{Value, json};
 
 pub(crate) use self::events::UNRELIABLE_FUNCTION;
 use self::script::{Round, Step, Verdict, View};
+pub(crate) use self::script::{caller_of, is_completed};
 use crate::agent::Kind;
 use crate::checks::{TASK_CPU, TASK_MEMORY_MIB};
 use crate::client::{Client, subnet};

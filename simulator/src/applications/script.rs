@@ -54,6 +54,22 @@ pub(super) fn completed(package: &str, operation: &str, fields: &Value) -> Resul
     Ok(Call { operation: request.method().to_owned(), request: request.encode() })
 }
 
+/// Whether scripts send such a request [`completed`], with blobs, sealed bytes or effects that the entrance would refuse.
+pub(crate) fn is_completed(request: &Request) -> bool {
+    matches!(request.name(), ("s3", "PutObject") | ("kms", "ImportKeyMaterial") | ("dynamodb", "CommitItems"))
+}
+
+/// A role configures the notifications of buckets, because they then wait for the leader's timer.
+pub(crate) fn caller_of(command: &Command) -> &'static str {
+    if let Command::Call(call) = command
+        && let Some(Ok(request)) = Request::decode(&ALL, &call.operation, &call.request)
+        && request.name() == ("s3", "PutBucketNotificationConfiguration")
+    {
+        return "arn:aws:sts::000000000000:assumed-role/application/client";
+    }
+    "client"
+}
+
 pub(super) enum Verdict {
     Done,
     /// The step is repeated later, for this reason.

@@ -4,23 +4,14 @@ use drydock_consensus::core::Input;
 use drydock_kit::Origin::Gap;
 use drydock_kit::{Query, refused};
 use drydock_leader::{Fate, Moment};
+use drydock_requests::path::Decision;
 use drydock_requests::{Request, entrance};
 use drydock_services::ALL;
 use drydock_state::{Command, Millis, Outcome};
 
 use super::{Call, Controller, Out, Waits};
-use crate::shell::{self, Failure};
-
-/// A role configures the notifications of buckets, because they then wait for the leader's timer.
-fn caller_of(command: &Command) -> &'static str {
-    if let Command::Call(call) = command
-        && let Some(Ok(request)) = Request::decode(&ALL, &call.operation, &call.request)
-        && request.name() == ("s3", "PutBucketNotificationConfiguration")
-    {
-        return "arn:aws:sts::000000000000:assumed-role/application/client";
-    }
-    "client"
-}
+use crate::applications::{caller_of, is_completed};
+use crate::shell::{self, Failure, RECORDER};
 
 impl Controller {
     /// A client's command, or a strong read.
@@ -49,7 +40,9 @@ impl Controller {
         }
         let now_ms = self.now_ms(now);
         match self.decide(call, &command, now_ms, seed) {
-            Ok(command) => self.propose(Waits::Call(call), term, (now_ms, seed), caller_of(&command), command),
+            Ok(Decision { command, records }) => {
+                self.propose(Waits::Call(call, records), term, (now_ms, seed), caller_of(&command), command)
+            }
             Err(Failure::NoKey) => {
                 let why = "others couldn't read what is encrypted here".to_owned();
                 self.out.push(Out::Answer(call, Fate::Unavailable(why)));
@@ -67,24 +60,34 @@ impl Controller {
 
     /// The command for the log. A request to a service passes the entrance, like that of a gRPC client. A rehearsal's director prepares
     /// its requests itself, and the internal writes of controllers have no rpc.
-    fn decide(&mut self, call: Call, command: &Command, now_ms: Millis, seed: u128) -> Result<Command, Failure> {
+    fn decide(&mut self, call: Call, command: &Command, now_ms: Millis, seed: u128) -> Result<Decision, Failure> {
         if self.has_entrance
             && let Command::Call(write) = command
             && let Some(request) = Request::decode(&ALL, &write.operation, &write.request)
         {
             let request = request.map_err(|error| refused(Gap, "SerializationException", error.to_string()))?;
             let query = Query::at(&self.state, &self.scope, now_ms);
-            // Scripts send these with the blobs, sealed bytes and effects that a real controller adds after the entrance.
-            let is_completed = matches!(
-                request.name(),
-                ("s3", "PutObject") | ("kms", "ImportKeyMaterial") | ("dynamodb", "CommitItems")
-            );
-            let request = if is_completed { request } else { entrance::admit(&ALL, &request)?.unwrap_or(request) };
-            let prepared = shell::command(query, request, self.sealing_key(), seed)?;
-            self.out.push(Out::Prepared(call, Box::new(prepared.clone())));
+            let request =
+                if is_completed(&request) { request } else { entrance::admit(&ALL, &request)?.unwrap_or(request) };
+            let prepared = shell::decide(query, request, self.sealing_key(), seed)?;
+            self.out.push(Out::Prepared(call, Box::new(prepared.command.clone())));
             return Ok(prepared);
         }
         let sealed = self.sealed(command.clone()).ok_or(Failure::NoKey)?;
-        Ok(drydock_reconcile::command_for(&self.state, &self.scope, sealed, seed)?)
+        let command = drydock_reconcile::command_for(&self.state, &self.scope, sealed, seed)?;
+        Ok(Decision { command, records: Vec::new() })
+    }
+
+    /// Answers a write, and proposes the records of its restrictions if it has succeeded. A change of the leader loses the records.
+    pub(super) fn answer_write(&mut self, call: Call, fate: Fate, records: Vec<drydock_kit::Call>) {
+        if matches!(&fate, Fate::Applied { outcome, .. } if !matches!(outcome, Outcome::Refused(_)))
+            && let Some(term) = self.leads_now()
+        {
+            for record in records {
+                let stamp = (self.now_ms(self.turn_at), self.random.wide());
+                self.propose(Waits::Nobody, term, stamp, RECORDER, Command::Call(record));
+            }
+        }
+        self.out.push(Out::Answer(call, fate));
     }
 }

@@ -71,7 +71,8 @@ pub(crate) enum Out {
 enum Waits {
     Part(Who),
     Read(Conn),
-    Call(Call),
+    /// A write, with the records of the restrictions that it breaks.
+    Call(Call, Vec<drydock_kit::Call>),
     CallRead(Call),
     /// A command that a state refuses which may be an old one.
     Doubted(Call, Box<Command>),
@@ -454,7 +455,7 @@ impl Controller {
     fn lead(&mut self, now: Moment) {
         if self.leads_now() != self.leads {
             if let Some(ended) = self.leader.take() {
-                self.tags.retain(|_, waits| matches!(waits, Waits::Call(_) | Waits::CallRead(_) | Waits::Doubted(..)));
+                self.tags.retain(|_, waits| matches!(waits, Waits::Call(..) | Waits::CallRead(_) | Waits::Doubted(..)));
                 ended.sessions().for_each(|conn| self.redirect(conn));
             }
             if let Some(term) = self.leads {
@@ -539,7 +540,7 @@ impl Controller {
                         }
                         self.pace.see(self.state.now(), self.clocks.running(now));
                     }
-                    Some(Waits::Call(call)) => self.out.push(Out::Answer(call, fate)),
+                    Some(Waits::Call(call, records)) => self.answer_write(call, fate, records),
                     _ => {}
                 }
             }

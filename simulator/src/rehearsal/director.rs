@@ -6,6 +6,7 @@ mod events;
 mod machines;
 mod managed;
 mod monitoring;
+mod requests;
 mod services;
 
 use std::collections::{BTreeMap, BTreeSet};

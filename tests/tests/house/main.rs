@@ -9,6 +9,7 @@ mod features;
 mod labels;
 mod recorded;
 mod released;
+mod request_path;
 mod rules;
 mod skips;
 mod tidy;

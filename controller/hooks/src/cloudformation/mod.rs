@@ -10,17 +10,15 @@ use drydock_leader::timers::Due;
 use drydock_model::error::AwsError;
 use drydock_requests::{Request, Response};
 use drydock_services::ALL;
-use drydock_state::Command;
 use drydock_state::query::Query;
 use http::Uri;
 use percent_encoding::percent_decode_str;
 use serde_json::Value;
-use tokio::runtime::{Handle, RuntimeFlavor};
 
 use crate::host::caller::Caller;
 use crate::host::errors::ApiError;
 use crate::storage::objects::{object_request, read_text};
-use crate::{Draft, Hooks, Host, Link, LinkResponse};
+use crate::{Hooks, Host, Link, LinkResponse};
 
 fn invalid(origin: Origin, error: impl std::fmt::Display) -> AwsError {
     refused(origin, "ValidationError", error.to_string())
@@ -51,8 +49,8 @@ impl Hooks for Stacks {
         with_templates(host, request, caller).await
     }
 
-    fn command(&self, host: &dyn Host, draft: Draft<'_>, request: Request) -> Result<Command, ApiError> {
-        beside_the_runtime(|| draft.command(host, request))
+    fn decides_slowly(&self) -> bool {
+        true
     }
 
     /// The values take the place of dynamic references and NoEcho parameters.
@@ -79,13 +77,6 @@ impl Hooks for Stacks {
     async fn follow_link(&self, host: &dyn Host, uri: &Uri, body: &[u8]) -> Result<Option<LinkResponse>, ApiError> {
         custom_resources::respond(host, uri, body).await.map(|()| None)
     }
-}
-
-/// A large template takes seconds on a busy machine, so another thread takes over this worker's tasks, such as heartbeats. Tests run
-/// controllers on runtimes with one thread, which can't do that.
-fn beside_the_runtime<T>(work: impl FnOnce() -> T) -> T {
-    let has_workers = Handle::try_current().is_ok_and(|runtime| runtime.runtime_flavor() == RuntimeFlavor::MultiThread);
-    if has_workers { tokio::task::block_in_place(work) } else { work() }
 }
 
 /// A forwarded request has only its caller's name, so the rights are derived from that name, as they are for the stack's later calls.

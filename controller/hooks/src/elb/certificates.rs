@@ -10,7 +10,6 @@ use drydock_elb::proto::acm::{
     GetCertificateRequest, GetCertificateResponse, ImportCertificateRequest, RequestCertificateRequest,
 };
 use drydock_elb::proto::state::{CertificateAuthority, CertificateRow};
-use drydock_model::arn::Scope;
 use drydock_model::error::Origin;
 use drydock_model::error::{AwsError, ExceptionName};
 use drydock_model::published::ELB;
@@ -23,7 +22,6 @@ use drydock_state::State;
 use drydock_state::row::Sealed;
 use drydock_tls::authority::{self, Authority, CertificateContents, Issued, SEED_BYTES};
 
-use super::imported;
 use crate::Host;
 use crate::host::caller::Caller;
 use crate::host::errors::ApiError;
@@ -47,17 +45,6 @@ pub(crate) fn needs_authority(request: &Request) -> bool {
 /// Whether a request brings something that is to be sealed.
 pub(crate) fn seals(request: &Request) -> bool {
     needs_authority(request) || request.message::<ImportCertificateRequest>().is_some()
-}
-
-/// An import as it goes into the log.
-///
-/// # Errors
-/// ACM's exception.
-pub(crate) fn sealed(vault: &Vault, scope: &Scope, mut request: Request, seed: u128) -> Result<Request, AwsError> {
-    if let Some(import) = request.message_mut::<ImportCertificateRequest>() {
-        *import = imported::sealed(vault, scope, std::mem::take(import), seed)?;
-    }
-    Ok(request)
 }
 
 fn failed(error: impl std::fmt::Display) -> AwsError {
@@ -200,7 +187,7 @@ impl Issuing {
         let names = row.as_ref().map(certificates::names).unwrap_or_default();
         if let Some(row) = &row
             && let Some(scope) = certificates::scope_of(arn)
-            && let Some((chain, key)) = imported::opened(vault, &scope, row)?
+            && let Some((chain, key)) = certificates::open_imported(vault, &scope, row)?
         {
             return Ok((chain, key, names));
         }

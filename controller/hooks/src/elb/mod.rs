@@ -9,13 +9,14 @@ pub use certificates::{Certificates, for_server, prepare_authority, root_certifi
 pub use drydock_elb::published::directory;
 use drydock_model::arn::Scope;
 use drydock_requests::{Request, Response};
-use drydock_state::{Command, State};
+use drydock_state::State;
+pub(crate) use imported::check_certificate;
 pub(crate) use ingress::Ingress;
 use prost::Message;
 
 use crate::host::caller::Caller;
 use crate::host::errors::ApiError;
-use crate::{Draft, Hooks, Host};
+use crate::{Hooks, Host};
 
 #[tonic::async_trait]
 impl Hooks for Certificates {
@@ -31,10 +32,6 @@ impl Hooks for Certificates {
             prepare_authority(host, caller).await?;
         }
         Ok(None)
-    }
-
-    fn command(&self, host: &dyn Host, draft: Draft<'_>, request: Request) -> Result<Command, ApiError> {
-        draft.command(host, certificates::sealed(host.vault(), &draft.caller.scope, request, draft.seed)?)
     }
 
     fn read(&self, host: &dyn Host, state: &State, scope: &Scope, request: &Request) -> Result<Response, ApiError> {

@@ -15,6 +15,7 @@ use aes_gcm_siv::{Aes256GcmSiv, KeyInit as _, Nonce};
 use arc_swap::ArcSwap;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use drydock_kit::keyring::CertificateFlaw;
 use drydock_model::error::Origin;
 use drydock_model::error::{AwsError, ExceptionName};
 use drydock_model::text_file;
@@ -113,6 +114,10 @@ impl drydock_kit::Keyring for Vault {
 
     fn certificate(&self, state: &drydock_state::State, id: &str, names: &[String]) -> Result<String, AwsError> {
         crate::elb::for_server(self, state, id, names)
+    }
+
+    fn flaw_of(&self, certificate: &[u8], chain: &[u8], key: &[u8]) -> Option<CertificateFlaw> {
+        crate::elb::check_certificate(certificate, chain, key).err()
     }
 
     fn seal(&self, place: &str, nonce: u128, value: &[u8]) -> Result<Sealed, AwsError> {

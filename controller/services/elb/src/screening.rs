@@ -1,4 +1,5 @@
-//! The leader's step before a write enters the log: it compiles regular expressions, drops client secrets, and checks stickiness.
+//! The leader's step before a write enters the log: it compiles regular expressions, drops client secrets, seals the keys of
+//! certificates, and checks stickiness.
 
 use drydock_kit::Origin::Aws;
 use drydock_kit::{AwsError, Leader, SCHEMA_KEPT_DATA, Write};
@@ -9,13 +10,15 @@ use drydock_proto::elasticloadbalancingv2::{
 use regex::bytes::RegexBuilder;
 
 use crate::actions::lacks;
+use crate::proto::acm::ImportCertificateRequest;
 use crate::refusals::invalid;
-use crate::{conditions, expressions, target_group_attributes};
+use crate::{acm, conditions, expressions, target_group_attributes};
 
 /// Bytes of a compiled expression. A larger expression is refused.
 const COMPILED_BYTES_MAX: usize = 256 * 1_024;
 
 pub(crate) fn on_leader(leader: &Leader<'_>, write: &mut Write<'_>) -> Result<(), AwsError> {
+    write.edit(|request: &mut ImportCertificateRequest| acm::seal_import(leader, request))?;
     write.edit(|request: &mut CreateListenerInput| drop_secrets(&mut request.default_actions))?;
     write.edit(|request: &mut ModifyListenerInput| drop_secrets(&mut request.default_actions))?;
     write.edit(|request: &mut CreateRuleInput| {

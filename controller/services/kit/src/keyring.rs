@@ -33,9 +33,28 @@ pub trait Keyring {
     /// # Errors
     /// The authority can't be opened.
     fn certificate(&self, state: &State, id: &str, names: &[String]) -> Result<String, AwsError>;
+
+    /// Why a server couldn't use a certificate with this chain and key, all in PEM. The chain may be empty.
+    fn flaw_of(&self, certificate: &[u8], chain: &[u8], key: &[u8]) -> Option<CertificateFlaw>;
 }
 
-/// The keyring of a state that never leaves its process. It protects nothing, and its random number is always this one.
+/// What is wrong with a certificate that a user has brought.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum CertificateFlaw {
+    /// The certificate can't be parsed.
+    NoCertificate,
+    /// Further certificates follow the first one.
+    SeveralCertificates,
+    /// The chain can't be parsed.
+    MalformedChain,
+    /// The key can't be parsed, or has an unknown algorithm.
+    UnusableKey,
+    /// The key belongs to another certificate.
+    WrongKey,
+}
+
+/// The keyring of a state that never leaves its process. It protects nothing, accepts every certificate, and its random
+/// number is always this one.
 #[derive(Debug, Clone, Copy)]
 pub struct MockKeyring(pub u128);
 
@@ -59,6 +78,10 @@ impl Keyring for MockKeyring {
 
     fn certificate(&self, _: &State, _: &str, names: &[String]) -> Result<String, AwsError> {
         Ok(names.join(" "))
+    }
+
+    fn flaw_of(&self, _: &[u8], _: &[u8], _: &[u8]) -> Option<CertificateFlaw> {
+        None
     }
 }
 

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use drydock_kit::{AwsError, Query};
+use drydock_kit::AwsError;
 use drydock_proto::ecs::CreateCapacityProviderRequest;
 use drydock_requests::entrance::{self, Audience};
 use drydock_services::ALL;
@@ -17,9 +17,8 @@ use crate::rehearsal::check::Fault;
 use crate::rehearsal::fleet::HOUR_MS;
 use crate::rehearsal::record::{Kind, ManagedInstance};
 use crate::rehearsal::units::{Dollars, Span};
-use crate::rehearsal::{CLUSTER, LAUNCHES_MAX, scope};
+use crate::rehearsal::{CLUSTER, LAUNCHES_MAX};
 use crate::rpcs;
-use crate::shell::{self, Failure};
 
 impl Director<'_> {
     pub(super) fn create_providers(&mut self) -> Result<(), Fault> {
@@ -50,12 +49,7 @@ impl Director<'_> {
         let document = serde_json::to_vec(request).map_err(|error| error.to_string())?;
         let request = entrance::read(&ALL, Audience::Aws, "ecs", operation, &document);
         let request = request.map_err(|rejection| refusal(rejection.into()))?;
-        let state = self.state();
-        match shell::command(Query::at(&state, &scope(), state.now()), request, None, 0) {
-            Ok(command) => self.ask(command).map_err(|text| text.replace("Call is", &format!("{operation} is"))),
-            Err(Failure::Refused(error)) => Err(refusal(error)),
-            Err(Failure::NoKey) => Err(format!("{operation} needs a key for secrets")),
-        }
+        self.carry_out_request(request)
     }
 
     /// Brings the timeline, and the machines that events can find, up to date with the launcher.

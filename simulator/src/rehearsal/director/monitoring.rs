@@ -5,13 +5,10 @@ use std::collections::BTreeMap;
 
 use drydock_automation::metrics::{SAMPLE_SECONDS, shortened};
 use drydock_automation::proto::state::HistoryItem;
-use drydock_kit::Query;
-use drydock_kit::{Leader, MockKeyring};
 use drydock_proto::agent::ContainerSample;
 use drydock_proto::edge::{Traffic, TrafficMetric};
 use drydock_proto::raft::Measurements;
 use drydock_requests::Request;
-use drydock_requests::path;
 use drydock_state::row::ServiceRow;
 use drydock_state::{Document as _, State, TaskKey};
 use serde_json::{Map, Value, json};
@@ -197,15 +194,9 @@ impl Director<'_> {
             );
         }
         let request = tables::checked(package, operation, &request, &path)?;
-        let command = Request::by_name(&SERVICES, package, operation, &request)
-            .and_then(|request| {
-                path::decide(&Leader::new(Query::new(&self.seen, &scope()), &MockKeyring(0), 0), request)
-            })
-            .map(|decision| decision.command)
-            .map_err(|error| error.to_string());
-        let outcome = command
-            .and_then(|command| self.ask(command))
-            .map_err(|why| Fault::at(path, why.replace("Call is", &format!("{operation} is"))))?;
+        let request = Request::by_name(&SERVICES, package, operation, &request).map_err(|error| error.to_string());
+        let outcome =
+            request.and_then(|request| self.carry_out_request(request)).map_err(|why| Fault::at(path, why))?;
         Ok(queues::response(&outcome).unwrap_or_default())
     }
 

@@ -31,7 +31,6 @@ use crate::stacks::Cloud;
 
 /// The operations that succeed in no transcript, each with the reason.
 const UNCOVERED: &[(&str, &str)] = &[
-    ("acm:ImportCertificate", "a controller must parse and seal the key"),
     ("apigateway:ImportApiKeys", "it is always refused"),
     ("cloudformation:CloseCustomRequest", "only a timer calls it"),
     ("cloudwatch:GetMetricData", "metrics are outside the state"),

@@ -8,6 +8,7 @@ use drydock_state::row::Sealed;
 use prost::Message as _;
 use siphasher::sip128::{Hasher128 as _, SipHasher13};
 
+pub use super::imported::open_imported;
 use crate::acm;
 use crate::proto::state::{CertificateAuthority, CertificateRow};
 

@@ -14,6 +14,7 @@ mod tags;
 
 pub(crate) use details::{names, names_of_imported};
 use drydock_kit::{Rpc, operations};
+pub(crate) use imported::seal_import;
 use imported::*;
 use lists::*;
 use requests::*;

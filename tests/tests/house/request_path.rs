@@ -1,0 +1,42 @@
+//! The callers of `drydock_requests::path` treat all services alike. Whatever one caller did for a service, the others would lack.
+
+use drydock_services::ALL;
+use drydock_tests::workspace;
+
+/// The calls that lead to a command. The simulator's shell only adds its keyring.
+const STEPS: [&str; 5] = ["path::check(", "path::command(", "path::decide(", "decide(&Leader", "shell::decide("];
+/// The folders in `controller/services` that serve every request.
+const FOR_ALL_SERVICES: [&str; 4] = ["access", "all", "kit", "world"];
+
+/// The ways in which code can name a service: by its package, its crate, or its variant of `Request`.
+fn names_of_services() -> Vec<String> {
+    let packages = ALL.rpcs().map(|rpc| rpc.package).chain(ALL.tables().map(|table| table.name));
+    let mut names: Vec<String> = packages.flat_map(|name| [format!("\"{name}\""), format!("\"{name}:")]).collect();
+    for entry in workspace::root().join("controller/services").read_dir().unwrap() {
+        let folder = entry.unwrap().file_name().into_string().unwrap();
+        if !FOR_ALL_SERVICES.contains(&folder.as_str()) {
+            names.push(format!("drydock_{folder}::"));
+        }
+    }
+    names.extend(["Logs", "SecretsManager", "Ssm"].map(|variant| format!("Request::{variant}")));
+    names
+}
+
+#[test]
+fn no_caller_of_the_request_path_names_a_service() {
+    let names = names_of_services();
+    let mut callers = Vec::new();
+    for file in workspace::files(&[".rs"]).unwrap().into_iter().filter(|file| file.path.contains("/src/")) {
+        // Timers read the store of metrics, which has no part in a request.
+        let code = file.text.split("#[cfg(test)]").next().unwrap().replace("drydock_automation::metrics", "");
+        if STEPS.iter().any(|step| code.contains(step)) {
+            assert_eq!(names.iter().find(|name| code.contains(*name)), None, "{}", file.path);
+            callers.push(file.path);
+        }
+    }
+    for part in
+        ["controller/src/", "controller/hooks/", "controller/requests/", "controller/services/world/", "simulator/"]
+    {
+        assert!(callers.iter().any(|path| path.starts_with(part)), "the search has missed the caller in {part}");
+    }
+}
