@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use drydock_cloudformation::{Likeness, Outline, ordering};
+use drydock_cloudformation::{Likeness, Outline};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 use crate::offline::UNSUPPORTED;
 use crate::{Account, FindingResource, Report, Rule, Unreadable, Verdict};
 
-pub(crate) const RACE: Rule = Rule {
+const RACE: Rule = Rule {
     name: "missing-depends-on",
     meaning: "A resource of a template doesn't wait for a resource that it needs.",
     aws_errors: &[
@@ -89,7 +89,7 @@ fn examine_text(account: &Account<'_>, stack: &Outline, report: &mut Report) {
     let types: BTreeMap<&str, &str> =
         stack.planned.iter().map(|planned| (&*planned.logical_id, &*planned.r#type)).collect();
     let named = |logical_id: &str| declared(account, stack, logical_id, types[logical_id]);
-    for race in ordering::races(&stack.planned) {
+    for race in &stack.races {
         let verdict = if race.is_lost { Verdict::WouldFailOnAws } else { Verdict::Hint };
         report.add(
             RACE.found(verdict, named(&race.resource), race.cause())

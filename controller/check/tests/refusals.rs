@@ -3,7 +3,7 @@
 use drydock_check::{Finding, Verdict};
 use serde_json::{Value, json};
 
-use crate::support::findings;
+use crate::support::{findings, stack};
 
 fn one(type_name: &str, properties: Value) -> Value {
     json!({ "Resources": { "It": { "Type": type_name, "Properties": properties } } })
@@ -105,7 +105,7 @@ fn a_database_that_is_only_recorded_follows_the_rules_of_one_that_runs() {
 fn a_fixed_quota_is_a_failure_and_an_adjustable_quota_is_a_hint() {
     is_refused(&role(json!({ "Policies": [{ "PolicyName": "all", "PolicyDocument": policy(60) }] })), "10240");
     is_refused(&one("AWS::IAM::ManagedPolicy", json!({ "PolicyDocument": policy(40) })), "6144");
-    let arns: Vec<String> = (0..30).map(|index| format!("arn:aws:iam::aws:policy/Future{index}")).collect();
+    let arns: Vec<String> = (0..25).map(|index| format!("arn:aws:iam::aws:policy/Future{index}")).collect();
     assert!(
         expect(&role(json!({ "ManagedPolicyArns": arns })), Verdict::Hint, "default-quota")
             .cause
@@ -178,7 +178,9 @@ fn a_resource_that_comes_before_the_one_that_it_names_gets_a_hint() {
         "Queue": { "Type": "AWS::SQS::Queue", "DependsOn": "Topic" },
         "Topic": { "Type": "AWS::SNS::Topic" },
     } });
-    assert!(expect(&template, Verdict::Hint, "missing-depends-on").symptom.contains("log group does not exist"));
+    let race = expect(&template, Verdict::Hint, "missing-depends-on");
+    assert!(race.symptom.contains("log group does not exist"), "{race:?}");
+    assert_eq!(race.fix, "Add Group to the DependsOn of Stream.");
     template["Resources"]["Stream"]["DependsOn"] = "Group".into();
     assert_eq!(findings(&template), []);
 
@@ -206,4 +208,71 @@ fn a_refusal_that_follows_from_something_unchecked_is_not_checked() {
         "Deployment": { "Type": "AWS::ApiGateway::Deployment", "DependsOn": "Method", "Properties": { "RestApiId": { "Ref": "Api" } } },
     } });
     assert!(!findings(&api).iter().any(drydock_check::is_failure));
+}
+
+fn role_that_trusts(accounts: usize) -> Value {
+    let arns: Vec<String> = (0..accounts).map(|account| format!("arn:aws:iam::{account:012}:root")).collect();
+    let statement = json!({ "Effect": "Allow", "Principal": { "AWS": arns }, "Action": "sts:AssumeRole" });
+    role(json!({ "AssumeRolePolicyDocument": { "Statement": [statement] } }))
+}
+
+#[test]
+fn a_resource_above_a_default_quota_is_also_listed_as_not_checked() {
+    let all = findings(&role_that_trusts(200));
+    let outline: Vec<_> = all
+        .iter()
+        .map(|finding| (finding.verdict(), &*finding.name, &*finding.resource.as_ref().unwrap().logical_id))
+        .collect();
+    assert_eq!(outline, [(Verdict::Hint, "default-quota", "It"), (Verdict::NotChecked, "unsupported-resource", "It")]);
+}
+
+#[test]
+fn a_resource_above_the_highest_quota_is_a_failure() {
+    is_refused(&role_that_trusts(300), "ACLSizePerRole");
+}
+
+#[test]
+fn wrong_arguments_of_a_function_are_a_failure_and_a_new_function_is_not() {
+    let topic = |name: Value| one("AWS::SNS::Topic", json!({ "DisplayName": name }));
+    for name in ["Ref", "Fn::Base64", "Fn::Cidr", "Fn::FindInMap", "Fn::GetAZs", "Fn::ImportValue"] {
+        is_refused(&topic(json!({ name: ["a"] })), name);
+    }
+    expect(&topic(json!({ "Fn::Reverse": "a" })), Verdict::NotChecked, "unsupported-resource");
+}
+
+/// The shop with a scaling policy that repeats the names of its target, `Scalable`.
+fn scaled_shop(policy: &str, target_value: i32, depends_on: &[&str]) -> Value {
+    let resource = |kind: &str, mut properties: Value| {
+        properties["ServiceNamespace"] = "ecs".into();
+        properties["ScalableDimension"] = "ecs:service:DesiredCount".into();
+        properties["ResourceId"] = json!({ "Fn::Sub": "service/${Cluster}/${Service.Name}" });
+        json!({ "Type": format!("AWS::ApplicationAutoScaling::{kind}"), "Properties": properties })
+    };
+    let metric = json!({ "PredefinedMetricType": "ECSServiceAverageCPUUtilization" });
+    let properties = json!({
+        "PolicyName": "cpu", "PolicyType": "TargetTrackingScaling",
+        "TargetTrackingScalingPolicyConfiguration": { "TargetValue": target_value, "PredefinedMetricSpecification": metric },
+    });
+    let mut template = stack();
+    template["Resources"]["Queue"] = json!({ "Type": "AWS::SQS::Queue" });
+    template["Resources"]["Scalable"] = resource("ScalableTarget", json!({ "MinCapacity": 0, "MaxCapacity": 0 }));
+    template["Resources"][policy] = resource("ScalingPolicy", properties);
+    template["Resources"][policy]["DependsOn"] = depends_on.into();
+    template
+}
+
+#[test]
+fn a_scaling_policy_that_starts_with_its_target_loses_whatever_its_name_is() {
+    for name in ["Cpu", "Tracking"] {
+        let template = scaled_shop(name, 50, &[]);
+        let race = expect(&template, Verdict::WouldFailOnAws, "missing-depends-on");
+        assert_eq!(race.fix, format!("Add Scalable to the DependsOn of {name}."));
+        expect(&scaled_shop(name, 50, &["Queue"]), Verdict::Hint, "missing-depends-on");
+        assert_eq!(findings(&scaled_shop(name, 50, &["Scalable"])), []);
+    }
+}
+
+#[test]
+fn a_wrong_scaling_policy_is_no_matter_of_quotas() {
+    is_refused(&scaled_shop("Cpu", 0, &["Scalable"]), "target value");
 }

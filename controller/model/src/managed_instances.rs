@@ -6,7 +6,7 @@ use drydock_proto::ecs::{
     NetworkMode, UpdateManagedInstancesProviderConfiguration,
 };
 
-use crate::error::Origin::Aws;
+use crate::error::Origin::{self, Aws};
 use crate::error::{AwsError, ExceptionName};
 use crate::{names, outside};
 
@@ -94,10 +94,11 @@ pub fn network(provider: &ManagedInstancesProvider) -> Option<NetworkConfigurati
 fn checked(provider: ManagedInstancesProvider) -> Result<ManagedInstancesProvider, AwsError> {
     let role =
         names::required(ExceptionName::InvalidParameter, "infrastructureRoleArn", &provider.infrastructure_role_arn)?;
-    require(outside::check_role(Some(role)).is_ok(), "infrastructureRoleArn must be the ARN of an IAM role.")?;
+    require(outside::check_role(Some(role)).is_ok(), Aws, "infrastructureRoleArn must be the ARN of an IAM role.")?;
     let delay_s = provider.infrastructure_optimization.and_then(|optimization| optimization.scale_in_after);
     require(
         delay_s.is_none_or(|seconds| (-1..=SCALE_IN_AFTER_MAX_S).contains(&seconds)),
+        Aws,
         &format!("scaleInAfter must be -1, or between 0 and {SCALE_IN_AFTER_MAX_S}."),
     )?;
     provider.instance_launch_template.iter().try_for_each(check_template)?;
@@ -111,10 +112,11 @@ fn check_template(template: &InstanceLaunchTemplate) -> Result<(), AwsError> {
         names::required(ExceptionName::InvalidParameter, "ec2InstanceProfileArn", &template.ec2_instance_profile_arn)?;
     names::at_most("ec2InstanceProfileArn", ARN_CHARS_MAX, Some(profile))?;
     let is_profile = profile.starts_with("arn:") && profile.contains(":instance-profile/");
-    require(is_profile, "ec2InstanceProfileArn must be the ARN of an instance profile.")?;
+    require(is_profile, Aws, "ec2InstanceProfileArn must be the ARN of an instance profile.")?;
     let uses_local_storage = template.local_storage_configuration.is_some_and(|storage| storage.use_local_storage());
     require(
         !(uses_local_storage && template.nitro_enclaves_enabled()),
+        Aws,
         "nitroEnclavesEnabled can't be combined with useLocalStorage.",
     )?;
     template.storage_configuration.iter().try_for_each(check_storage)?;
@@ -128,7 +130,7 @@ fn check_storage(storage: &ManagedInstancesStorageConfiguration) -> Result<(), A
         ("throughputMiBps", storage.throughput_mi_bps, 1),
     ];
     for (field, value, minimum) in minimums {
-        require(value.is_none_or(|value| value >= minimum), &format!("{field} must be at least {minimum}."))?;
+        require(value.is_none_or(|value| value >= minimum), Aws, &format!("{field} must be at least {minimum}."))?;
     }
     Ok(())
 }
@@ -156,11 +158,13 @@ fn check_requirements(requirements: &InstanceRequirementsRequest) -> Result<(), 
     // ECS passes the requirements on to EC2, which takes only one field of each of these pairs.
     require(
         requirements.allowed_instance_types.is_empty() || requirements.excluded_instance_types.is_empty(),
+        Aws,
         "allowedInstanceTypes can't be combined with excludedInstanceTypes.",
     )?;
     require(
         requirements.spot_max_price_percentage_over_lowest_price.is_none()
             || requirements.max_spot_price_as_percentage_of_optimal_on_demand_price.is_none(),
+        Aws,
         "spotMaxPricePercentageOverLowestPrice can't be combined with maxSpotPriceAsPercentageOfOptimalOnDemandPrice.",
     )
 }
@@ -170,25 +174,26 @@ fn check_range<T: Copy + Default + PartialOrd>(field: &str, range: Option<[Optio
     let zero = T::default();
     let minimum = minimum.unwrap_or(zero);
     let is_ordered = minimum >= zero && maximum.is_none_or(|maximum| maximum >= minimum);
-    require(is_ordered, &format!("The min of {field} must be between 0 and its max."))
+    require(is_ordered, Aws, &format!("The min of {field} must be between 0 and its max."))
 }
 
 fn check_patterns(field: &str, patterns: &[String]) -> Result<(), AwsError> {
-    require(patterns.len() <= TYPE_PATTERNS_MAX, &format!("{field} can have at most {TYPE_PATTERNS_MAX} items."))?;
+    require(patterns.len() <= TYPE_PATTERNS_MAX, Aws, &format!("{field} can have at most {TYPE_PATTERNS_MAX} items."))?;
     let is_valid = |pattern: &String| {
         (1..=TYPE_PATTERN_CHARS_MAX).contains(&pattern.len())
             && pattern.chars().all(|letter| letter.is_ascii_alphanumeric() || ".*-".contains(letter))
     };
     require(
         patterns.iter().all(is_valid),
+        Aws,
         &format!(
             "Each item of {field} must have 1 to {TYPE_PATTERN_CHARS_MAX} letters, digits, dots, hyphens or asterisks."
         ),
     )
 }
 
-fn require(holds: bool, message: &str) -> Result<(), AwsError> {
-    if holds { Ok(()) } else { Err(AwsError::invalid_parameter(Aws, message)) }
+fn require(holds: bool, origin: Origin, message: &str) -> Result<(), AwsError> {
+    if holds { Ok(()) } else { Err(AwsError::invalid_parameter(origin, message)) }
 }
 
 fn missing(field: &str) -> AwsError {

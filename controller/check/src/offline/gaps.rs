@@ -90,20 +90,16 @@ pub(super) fn refused(
         Blame::Quota => QUOTA
             .hint(resource, format!("{name} exceeds a default quota: {message}"))
             .symptom("The stack can't be created unless your account has raised the quota.")
-            .fix("Look the quota up in Service Quotas. What depends on the resource wasn't fully checked."),
+            .fix("Look the quota up in Service Quotas."),
         Blame::Drydock => UNSUPPORTED.not_checked(resource, format!("Drydock can't fully check {name}: {message}")),
         Blame::Unknown => outside(stack, &resource, &message),
     }
 }
 
-/// A resource that could be created only after the rest of its stack. AWS's own samples have such races, so it is only a hint.
-pub(super) fn premature(resource: FindingResource, message: &str) -> Draft {
-    let cause = format!("{} needs a resource that the stack creates, but doesn't wait for it.", resource.logical_id);
-    crate::templates::RACE
-        .hint(resource, cause)
-        .symptom(format!("The stack can fail with: {}", sentence(message)))
-        .evidence("AWS creates resources at the same time unless one depends on the other.")
-        .fix("Name that resource with Ref or Fn::GetAtt, or add it to DependsOn.")
+/// Drydock applies the default quotas, so a resource above one exists only in part, even if the account would accept it.
+pub(super) fn above_quota(resource: FindingResource) -> Draft {
+    let cause = format!("Drydock can't fully check {}, because it exceeds a default quota.", resource.name);
+    UNSUPPORTED.not_checked(resource, cause)
 }
 
 /// A resource that needs something unknown. One missing VPC can affect dozens, so all of a stack's share one finding.

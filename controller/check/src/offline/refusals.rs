@@ -1,12 +1,12 @@
 //! Decides by the origin of a refusal whether AWS would refuse too. A refusal that rests on something unknown is only *not checked*.
 
+use drydock_cloudformation::placeholder;
 use drydock_kit::Origin;
 use drydock_kit::resources::Failure;
 use serde_json::Value;
 
 use super::doubts::Doubts;
 use super::fitting::each_text;
-use crate::is_placeholder;
 
 /// An unknown value in these properties has a valid form, and doesn't bear on the validity of the others.
 const INDEPENDENT: [&str; 17] = [
@@ -43,9 +43,7 @@ pub(super) enum Blame {
 }
 
 pub(super) fn blame(doubts: &Doubts, type_name: &str, properties: &Value, refusal: &Failure) -> Blame {
-    match &refusal.origin {
-        // The refusal quotes an invented value.
-        _ if is_placeholder(&refusal.message) => Blame::Unknown,
+    match placeholder::origin_of(&refusal.message).as_ref().or(refusal.origin.as_ref()) {
         None | Some(Origin::Gap | Origin::Machine) => Blame::Drydock,
         Some(Origin::Missing(id)) if may_exist_outside(doubts, id) => Blame::Unknown,
         Some(Origin::Given(premise)) if doubts.may_be_false(premise) => Blame::Unknown,

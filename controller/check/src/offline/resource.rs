@@ -1,6 +1,7 @@
 //! Creates as much of one resource as possible, and notes what is missing.
 
 use drydock_cloudformation::dry::{self, Creation, Expected, Misfit};
+use drydock_cloudformation::ordering::Race;
 use drydock_cloudformation::proto::state::{PlannedResource, StackResource};
 use drydock_cloudformation::{Likeness, resolve};
 use drydock_kit::Origin;
@@ -43,6 +44,13 @@ const IN_ANY_VPC: [(&str, &str); 3] = [
 pub(super) enum Progress {
     Done,
     Postponed,
+}
+
+/// The first turn of a resource that has lacked another one.
+pub(super) struct Premature {
+    message: String,
+    /// How many resources were done by then.
+    done: usize,
 }
 
 /// The properties of a resource, without functions and dynamic references.
@@ -119,11 +127,11 @@ impl StackRun<'_> {
                 if !is_last_chance {
                     self.deployment.state = before;
                     if matches!(refusal.origin, Some(Origin::Missing(_))) && !is_guessed {
-                        self.premature.insert(planned.logical_id.clone(), message);
+                        self.premature
+                            .insert(planned.logical_id.clone(), Premature { message, done: self.history.len() });
                     }
                     return Progress::Postponed;
                 }
-                self.premature.remove(&planned.logical_id);
                 let blame = match refusals::blame(&self.deployment.doubts, kind.name, &fitted, &refusal) {
                     Blame::Template if is_guessed || !is_whole => Blame::Unknown,
                     blame => blame,
@@ -134,6 +142,8 @@ impl StackRun<'_> {
                 if creation.resource.physical_id.is_empty() {
                     creation = self.create_in_part(planned, kind, &fitted).unwrap_or(creation);
                 }
+            } else if let Some(first_turn) = self.premature.remove(&planned.logical_id) {
+                self.note_race(planned, kind, &fitted, first_turn);
             }
             resource = Some(creation.resource).filter(|resource| !resource.physical_id.is_empty());
         } else if repairs.misfits.is_empty() {
@@ -153,6 +163,22 @@ impl StackRun<'_> {
             self.keep(resource, is_whole, is_guessed);
         }
         Progress::Done
+    }
+
+    /// Finds the resource after which a premature one succeeds, unless the template alone has shown the race.
+    fn note_race(&mut self, planned: &PlannedResource, kind: &ResourceType, properties: &Value, first_turn: Premature) {
+        if self.outline.races.iter().any(|race| race.resource == planned.logical_id) {
+            return;
+        }
+        let later = &self.history[first_turn.done..];
+        let mut trial = self.deployment.clone();
+        let position = later.partition_point(|(_, state)| {
+            trial.state = state.clone();
+            dry::create(&mut trial, &self.outline.id, &planned.logical_id, kind, properties).refusal.is_some()
+        });
+        if let Some((awaited, _)) = later.get(position) {
+            self.outline.races.push(Race::observed(planned.logical_id.clone(), awaited.clone(), first_turn.message));
+        }
     }
 
     fn resolve(&self, planned: &PlannedResource) -> Result<Resolved, String> {

@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use drydock_cloudformation::dry::{self, Gaps, Mistake};
 use drydock_cloudformation::proto::state::PlannedResource;
 use drydock_cloudformation::{Outline, Template};
-use drydock_kit::AwsError;
-use drydock_kit::Origin::Aws;
+use drydock_kit::Origin::{Aws, Given};
 use drydock_kit::resources::{Wave, text};
 use drydock_kit::table::Members;
+use drydock_kit::{AwsError, Premise, State};
 use drydock_model::arn::partition;
 use drydock_model::ids;
 use drydock_services::ALL;
@@ -17,7 +17,7 @@ use serde_json::Value;
 use super::doubts::is_modifier;
 use super::keys::Origin;
 use super::refusals::Blame;
-use super::resource::Progress;
+use super::resource::{Premature, Progress};
 use super::{Deployment, Stack, gaps};
 use crate::{FindingResource, is_placeholder, templates};
 
@@ -40,8 +40,10 @@ pub(super) struct StackRun<'a> {
     pub(super) gaps: Gaps,
     /// The logical ids of the resources that a broken or conditional resource may change.
     pub(super) suspects: BTreeSet<String>,
-    /// The messages for the resources that have lacked another resource in their first turn, by their logical ids.
-    pub(super) premature: BTreeMap<String, String>,
+    /// The resources that have lacked another resource in their first turn, by their logical ids.
+    pub(super) premature: BTreeMap<String, Premature>,
+    /// The logical id of each resource that is done, with the state after it.
+    pub(super) history: Vec<(String, State)>,
 }
 
 /// A resource whose dependencies are done. The least comes next.
@@ -80,8 +82,16 @@ pub(super) fn deploy(deployment: &mut Deployment, stack: &Stack, mut nesting: Ne
     let mut outline = Outline::new(&stack.name, &id, &template, plan.resources.clone());
     outline.absent_dependencies.retain(|absent| !plan.gaps.guessed.contains_key(&absent.dependency));
 
-    let mut run =
-        StackRun { deployment, stack, nesting, outline, gaps: plan.gaps, suspects, premature: BTreeMap::new() };
+    let mut run = StackRun {
+        deployment,
+        stack,
+        nesting,
+        outline,
+        gaps: plan.gaps,
+        suspects,
+        premature: BTreeMap::new(),
+        history: Vec::new(),
+    };
     run.report_mistakes(&template);
     run.create_all(&plan.resources);
     let outputs = run.outputs(&plan.outputs);
@@ -125,6 +135,9 @@ impl StackRun<'_> {
     ) {
         let is_guessed = self.nesting.is_guessed || self.gaps.guessed.contains_key(&resource.logical_id);
         let blame = if is_guessed && blame == Blame::Template { Blame::Unknown } else { blame };
+        if blame == Blame::Quota {
+            self.deployment.report.add(gaps::above_quota(resource.clone()));
+        }
         let draft = gaps::refused(&self.itself(), resource, blame, message, fix);
         self.deployment.report.add(draft);
     }
@@ -147,7 +160,12 @@ impl StackRun<'_> {
             };
             // The region, the account and the stack's name may only be assumed, and rules often test them.
             let is_rule = path.first().is_some_and(|section| section == "Rules");
-            self.refuse(resource, if origin == Aws && !is_rule { Blame::Template } else { Blame::Drydock }, &message);
+            let blame = match origin {
+                Aws if !is_rule => Blame::Template,
+                Given(Premise::Resource(id)) if is_placeholder(&id) => Blame::Unknown,
+                _ => Blame::Drydock,
+            };
+            self.refuse(resource, blame, &message);
         }
     }
 
@@ -170,7 +188,6 @@ impl StackRun<'_> {
             };
             Turn { is_last_chance: false, wave, index }
         };
-        let known_races = drydock_cloudformation::ordering::races(resources);
         let mut ready: BTreeSet<Turn> =
             (0..resources.len()).filter(|index| awaited[*index] == 0).map(first_turn).collect();
         while let Some(turn) = ready.pop_first() {
@@ -179,13 +196,7 @@ impl StackRun<'_> {
                 ready.insert(Turn { is_last_chance: true, ..turn });
                 continue;
             }
-            // The races that have a rule of their own get a better explanation there.
-            if let Some(message) = self.premature.remove(&resource.logical_id)
-                && known_races.iter().all(|race| race.resource != resource.logical_id)
-            {
-                let draft = gaps::premature(self.named(&resource.logical_id, &resource.r#type), &message);
-                self.deployment.report.add(draft);
-            }
+            self.history.push((resource.logical_id.clone(), self.deployment.state.clone()));
             for &dependent in &dependents[resource.logical_id.as_str()] {
                 awaited[dependent] -= 1;
                 if awaited[dependent] == 0 {

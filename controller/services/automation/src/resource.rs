@@ -4,7 +4,7 @@
 use drydock_kit::pattern::millionths;
 use drydock_kit::proto::state::RecordedResource;
 use drydock_kit::table::Members;
-use drydock_kit::{Apply, Millis, Scope, State};
+use drydock_kit::{Apply, Millis, Origin, Scope, State};
 use serde_json::Value;
 
 /// Lenient access to the fields of an object.
@@ -83,7 +83,20 @@ pub(crate) fn format_time(format: &str, at: Millis) -> String {
 /// The usual format for [`format_time`].
 pub(crate) const ISO: &str = "%Y-%m-%dT%H:%M:%SZ";
 
-/// The text of the first condition that is true.
-pub(crate) fn first_problem(conditions: &[(bool, &str)]) -> Result<(), String> {
-    conditions.iter().find(|(is_wrong, _)| *is_wrong).map_or(Ok(()), |(_, text)| Err((*text).to_owned()))
+/// A refusal that has no exception yet, because several services share its rule.
+pub(crate) struct Flaw {
+    pub(crate) origin: Origin,
+    pub(crate) text: String,
+}
+
+impl Flaw {
+    pub(crate) fn new(origin: Origin, text: impl Into<String>) -> Self {
+        Self { origin, text: text.into() }
+    }
+}
+
+/// The flaw of the first condition that is true.
+pub(crate) fn first_problem(conditions: &[(bool, Origin, &str)]) -> Result<(), Flaw> {
+    let first = conditions.iter().find(|(is_wrong, ..)| *is_wrong);
+    first.map_or(Ok(()), |(_, origin, text)| Err(Flaw::new(origin.clone(), *text)))
 }

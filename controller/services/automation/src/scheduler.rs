@@ -185,29 +185,38 @@ fn check(records: &Records<'_>, given: &mut Members) -> Result<(), AwsError> {
     first_problem(&[
         (
             !events::is_name(given.text("Name"), 64),
+            Aws,
             "Name must have 1 to 64 letters, digits, dots, hyphens or underscores.",
         ),
         (
             window["Mode"] == "FLEXIBLE" && !has_minutes,
+            Aws,
             "MaximumWindowInMinutes must be from 1 to 1440 if the mode is FLEXIBLE.",
         ),
         (
             given.has("EndDate") && given.time("EndDate") < given.time("StartDate"),
+            Aws,
             "The StartDate must come before the EndDate.",
         ),
-        (is_universal && only_reads, &format!("Invalid RequestJson provided. Reason {action} API is not supported.")),
-        (is_universal && !is_json, "Invalid RequestJson provided. Reason The input must be a JSON object."),
+        (
+            is_universal && only_reads,
+            Aws,
+            &format!("Invalid RequestJson provided. Reason {action} API is not supported."),
+        ),
+        (is_universal && !is_json, Aws, "Invalid RequestJson provided. Reason The input must be a JSON object."),
         (
             matches!(kind, Some(TargetKind::Task | TargetKind::Bus(_))) && target.has("Input") && !is_json,
+            Aws,
             "The input of this target must be a JSON object.",
         ),
         (
             matches!(kind, Some(TargetKind::Bus(_))) && !target.has("EventBridgeParameters"),
+            Aws,
             "EventBridgeParameters must be specified for an event bus.",
         ),
     ])
     .and_then(|()| events::check_target(target))
-    .map_err(|text| records.invalid(Aws, text))
+    .map_err(|flaw| records.invalid(flaw.origin, flaw.text))
 }
 
 /// Follows a write of a schedule. A schedule that an earlier release recorded stays inactive.

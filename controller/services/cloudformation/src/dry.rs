@@ -96,12 +96,16 @@ pub fn plan(
     let inputs = Inputs { query, keys, stack_id, topics: &[], parameters: &parameters, previous_parameters: &[] };
     let limit = match template.expand(&inputs).map_err(Mistake::from) {
         Ok(()) => None,
-        // AWS would accept the template, so its ordinary resources are still worth checking.
-        Err(mistake) if mistake.origin == Gap || placeholder::is_placeholder(&mistake.message) => {
+        Err(mistake) => {
+            let origin = match placeholder::origin_of(&mistake.message) {
+                Some(origin) => origin,
+                None if mistake.origin == Gap => Gap,
+                None => return Err(mistake),
+            };
+            // AWS may accept the template, so its ordinary resources are still worth checking.
             template.macros.push(crate::sam::TRANSFORM.to_owned());
-            Some(Mistake { origin: Gap, ..mistake })
+            Some(Mistake { origin, ..mistake })
         }
-        Err(mistake) => return Err(mistake),
     };
     let mut compiled = compile(template, Some(&inputs))?;
     compiled.gaps.mistakes.extend(limit);

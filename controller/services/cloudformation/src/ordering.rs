@@ -10,7 +10,11 @@ use crate::json;
 use crate::proto::state::PlannedResource;
 use crate::template::compile::{references, unresolved};
 
-pub(crate) const SERVICE: &str = "AWS::ECS::Service";
+const SERVICE: &str = "AWS::ECS::Service";
+const SCALABLE_TARGET: &str = "AWS::ApplicationAutoScaling::ScalableTarget";
+const SCALING_POLICY: &str = "AWS::ApplicationAutoScaling::ScalingPolicy";
+/// The types whose race can be [lost](Race::is_lost), each with the exception that it gets then.
+const LOSERS: [(&str, &str); 2] = [(SERVICE, "InvalidParameterException"), (SCALING_POLICY, "ObjectNotFoundException")];
 const BALANCER: &str = "AWS::ElasticLoadBalancingV2::LoadBalancer";
 const LISTENER: &str = "AWS::ElasticLoadBalancingV2::Listener";
 const RULE: &str = "AWS::ElasticLoadBalancingV2::ListenerRule";
@@ -79,7 +83,10 @@ enum Precondition {
     /// With AWS's message, which depends on the resource that needs the gateway.
     AttachedGateway(&'static str),
     ScaledService,
+    RegisteredTarget,
     Method,
+    /// A dry run was refused with this message until the awaited resource existed.
+    Observed(String),
 }
 
 /// A resource that needs another one, but doesn't wait for it.
@@ -89,12 +96,19 @@ pub struct Race {
     pub resource: String,
     /// The resource that it should wait for.
     pub awaited: String,
-    /// The awaited resource comes after a new load balancer, which takes minutes, and nothing delays this one. Other races often end well.
+    /// The awaited resource can't be ready in time, because nothing delays this one. Other races often end well.
     pub is_lost: bool,
     precondition: Precondition,
 }
 
 impl Race {
+    /// A race that only a dry run shows: a service has refused `resource` with `message` until `awaited` existed. AWS's handlers retry
+    /// some calls, so such a race doesn't count as lost.
+    #[must_use]
+    pub fn observed(resource: String, awaited: String, message: String) -> Self {
+        Self { resource, awaited, is_lost: false, precondition: Precondition::Observed(message) }
+    }
+
     /// The mistake in one sentence.
     #[must_use]
     pub fn cause(&self) -> String {
@@ -102,6 +116,8 @@ impl Race {
             Precondition::AttachedTargetGroup(group) => format!("attaches its target group {group} to a load balancer"),
             Precondition::AttachedGateway(_) => "attaches the gateway to the VPC".to_owned(),
             Precondition::ScaledService => "is the service that it scales".to_owned(),
+            Precondition::RegisteredTarget => "registers its scalable target".to_owned(),
+            Precondition::Observed(_) => "it needs".to_owned(),
             Precondition::Method => "is a method of the API that it deploys".to_owned(),
         };
         format!("{} doesn't depend on {}, which {relation}.", self.resource, self.awaited)
@@ -118,6 +134,8 @@ impl Race {
             }
             Precondition::AttachedGateway(message) => (*message).to_owned(),
             Precondition::ScaledService => "ECS service doesn't exist".to_owned(),
+            Precondition::RegisteredTarget => "No scalable target registered".to_owned(),
+            Precondition::Observed(message) => message.clone(),
             Precondition::Method => "The REST API doesn't contain any methods".to_owned(),
         }
     }
@@ -137,6 +155,11 @@ struct Graph<'a> {
     users: BTreeMap<String, Vec<&'a str>>,
 }
 
+/// The exception with which a resource of this type loses a race. `None` if its races are never certain.
+pub(crate) fn exception_of_loser(type_name: &str) -> Option<&'static str> {
+    LOSERS.iter().find(|(loser, _)| *loser == type_name).map(|(_, exception)| *exception)
+}
+
 /// The races among a plan's resources.
 #[must_use]
 pub fn races(planned: &[PlannedResource]) -> Vec<Race> {
@@ -152,9 +175,15 @@ pub fn races(planned: &[PlannedResource]) -> Vec<Race> {
                 graph.ancestors(provider).iter().any(|name| graph.nodes[name].type_name == BALANCER)
             };
             let is_delayed = ancestors.iter().any(|name| SLOW_TYPES.contains(&graph.nodes[name].type_name));
-            let is_lost = matches!(precondition, Precondition::AttachedTargetGroup(_))
-                && !is_delayed
-                && providers.iter().all(is_late);
+            let is_lost = match precondition {
+                // A new load balancer takes minutes.
+                Precondition::AttachedTargetGroup(_) => !is_delayed && providers.iter().all(is_late),
+                // The policy starts no later than its target.
+                Precondition::RegisteredTarget => {
+                    providers.iter().all(|target| ancestors.is_subset(&graph.ancestors(target)))
+                }
+                _ => false,
+            };
             if let Some(provider) = providers.first() {
                 races.push(Race {
                     resource: node.name.to_owned(),
@@ -247,7 +276,16 @@ impl<'a> Graph<'a> {
             "AWS::RDS::DBInstance" if text(&properties["PubliclyAccessible"]) == "true" => in_public(
                 "Cannot create a publicly accessible DBInstance. The specified VPC has no internet gateway attached.",
             ),
-            "AWS::ApplicationAutoScaling::ScalableTarget" => {
+            SCALING_POLICY if properties["ScalingTargetId"].is_null() => {
+                let is_its_target = |target: &&Node<'_>| {
+                    target.type_name == SCALABLE_TARGET
+                        && ["ResourceId", "ScalableDimension"]
+                            .iter()
+                            .all(|name| target.properties[name] == properties[name])
+                };
+                vec![(Precondition::RegisteredTarget, self.nodes.values().filter(is_its_target).collect())]
+            }
+            SCALABLE_TARGET => {
                 vec![(Precondition::ScaledService, self.services_named_by(&properties["ResourceId"]))]
             }
             "AWS::ApiGateway::Deployment" => {

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use drydock_kit::Query;
 
-use crate::ordering::{self, AbsentDependency};
+use crate::ordering::{self, AbsentDependency, Race};
 use crate::proto::state::{PlannedResource, Stack, StackResource};
 use crate::schema::{Schema, UnknownProperty};
 use crate::store::inflate_text;
@@ -27,6 +27,8 @@ pub struct Outline {
     pub resources: BTreeMap<String, StackResource>,
     /// Dependencies on resources whose conditions are false.
     pub absent_dependencies: Vec<AbsentDependency>,
+    /// The resources that don't wait for a resource that they need.
+    pub races: Vec<Race>,
     /// The names in the section `Hooks`, which Drydock doesn't run.
     pub hooks: Vec<String>,
     /// See [`Template::empty_values`].
@@ -46,6 +48,7 @@ impl Outline {
             id: id.to_owned(),
             body: template.body.to_owned(),
             absent_dependencies: ordering::absent_dependencies(&template.root, &planned),
+            races: ordering::races(&planned),
             hooks: drydock_kit::resources::entries(&template.root["Hooks"]).map(|(name, _)| name.clone()).collect(),
             mapping_mistake: template.misshapen_mapping().map(|problem| problem.with_line(template.body)),
             empty_values: template.empty_values(),

@@ -4,7 +4,7 @@
 //! A placeholder is a letter followed by 17 hexadecimal digits, so it is a valid name, and its digits make a valid id of EC2. The digits
 //! are a fixed mark, a digest of the value's source, and a digest that tells apart the values which derive from one source.
 
-use drydock_kit::hex;
+use drydock_kit::{Origin, Premise, hex};
 use sha2::{Digest as _, Sha256};
 
 const LETTER: char = 'x';
@@ -17,6 +17,14 @@ const DIGITS: usize = 17;
 #[must_use]
 pub fn is_placeholder(text: &str) -> bool {
     text.contains(MARK)
+}
+
+/// The origin of a refusal that is about an invented value, whatever rule the value has broken. Services don't know which values are
+/// invented, so the mark is traced through their message. The message's own words play no part.
+#[must_use]
+pub fn origin_of(message: &str) -> Option<Origin> {
+    // A message may cut a long value off inside its digits.
+    is_placeholder(message).then(|| Origin::Given(Premise::Resource(digits(message).unwrap_or(MARK).into())))
 }
 
 /// Whether the text is one placeholder and nothing else, so that not even its form is known.

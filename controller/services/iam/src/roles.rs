@@ -23,6 +23,8 @@ use crate::proto::iam::{
 const ROLES_MAX: usize = 1_000;
 /// Characters of the policy that says who may take a role on: AWS's quota.
 const TRUST_MAX: usize = 2_048;
+/// No account can raise that quota any further.
+const TRUST_RAISED_MAX: usize = 8_192;
 /// Seconds of a session, where nobody says how many.
 const SESSION_SECONDS: i32 = 3_600;
 
@@ -112,7 +114,8 @@ fn check_trust_policy(document: &str) -> Result<(), AwsError> {
     check_trust(document)?;
     if size(document) > TRUST_MAX {
         let text = format!("Cannot exceed quota for ACLSizePerRole: {TRUST_MAX}");
-        return Err(refused(Origin::Quota, "LimitExceededException", text));
+        let origin = if size(document) > TRUST_RAISED_MAX { Aws } else { Origin::Quota };
+        return Err(refused(origin, "LimitExceededException", text));
     }
     Ok(())
 }

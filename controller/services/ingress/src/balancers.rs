@@ -1,5 +1,7 @@
 //! Pools of shared load balancers. A load balancer is created for its first route, and deleted with its last.
 
+use drydock_kit::Origin::{self, Aws};
+use drydock_kit::Premise;
 use drydock_kit::{Apply, AwsError, Scope, State};
 use drydock_model::published::ECS;
 use drydock_proto::ecs::{self, GatewayAlbDesyncMitigationMode, GatewayElbIpAddressType};
@@ -86,6 +88,7 @@ fn with_room(state: &State, scope: &Scope, pool: &Pool) -> Result<Option<SharedB
         let has_room = usize::try_from(count_max).is_ok_and(|count_max| balancers.len() < count_max);
         require(
             has_room,
+            Aws,
             format!("The gateway {} is full. Raise its maxAlbCount, which is {count_max}.", pool.gateway),
         )?;
     }
@@ -103,6 +106,7 @@ pub(crate) fn covers_zones(state: &State, scope: &Scope, arn: &str, subnets: &[S
     let mut involved = balancer.availability_zones.iter().map(|zone| zone.subnet_id()).chain([&**subnet]);
     require(
         !involved.all(|subnet| network::has_chosen_zone(state, subnet)),
+        Origin::Given(Premise::Zones),
         format!(
             "The subnet {subnet} is in {zone}, which is not an Availability Zone of the shared load balancer {arn}."
         ),

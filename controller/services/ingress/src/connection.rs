@@ -1,7 +1,7 @@
 //! Turns a service's connector into routes before a revision is made. The revision names them as ordinary load balancers, so placement,
 //! health checks, traffic shifts and rollbacks need to know nothing about gateways.
 
-use drydock_kit::Origin::{self, Aws};
+use drydock_kit::Origin::{self, Aws, Gap};
 use drydock_kit::{Apply, AwsError, State};
 use drydock_proto::ecs::{self, ApplicationProtocol, ResourceManagementType, TransportProtocol};
 use drydock_state::Fail;
@@ -26,6 +26,7 @@ pub(crate) fn connect(apply: &mut Apply<'_>, draft: &mut ServiceDraft) -> Result
     let pools = if is_express(draft) {
         require(
             draft.service.load_balancers.is_empty(),
+            Aws,
             "The load balancers of an Express service cannot be changed.",
         )?;
         vec![express::pool(apply.state, apply.scope, &subnets, &draft.service.tags)?]
@@ -47,6 +48,7 @@ pub(crate) fn connect(apply: &mut Apply<'_>, draft: &mut ServiceDraft) -> Result
     };
     require(
         ingress.vpc_id == vpc,
+        Aws,
         format!("The service's subnets must stay in {}, the VPC of its load balancer.", ingress.vpc_id),
     )?;
     for pool in &pools {
@@ -86,7 +88,7 @@ fn backend(draft: &ServiceDraft, connector: &ecs::GatewayConnector) -> Result<Ba
         return Ok(Backend { container: container.name().to_owned(), port, protocol_version: "HTTP1" });
     }
     let name = connector.port_name();
-    require(!name.is_empty(), "A gateway connector must have a portName.")?;
+    require(!name.is_empty(), Aws, "A gateway connector must have a portName.")?;
     for container in &draft.definition.container_definitions {
         let mut mappings =
             container.port_mappings.iter().filter(|mapping| mapping.protocol() != TransportProtocol::Udp);
@@ -136,11 +138,13 @@ fn take_route(
     }
     require(
         ingress.routes.len() < ROUTES_MAX,
+        Gap,
         "The service has too many gateway routes. Let a deployment complete first.",
     )?;
     let vpc = network::vpc_of(apply.state, &pool.subnets)?;
     require(
         vpc == ingress.vpc_id,
+        Aws,
         format!("The service's subnets must be in {vpc}, the VPC of the gateway {}.", pool.gateway),
     )?;
     let route = routes::create(apply, pool, ingress, backend)?;
@@ -174,7 +178,7 @@ fn add_security_group(state: &State, draft: &mut ServiceDraft, ingress: &Service
         // Tasks that name no group are in their VPC's default group, and would leave it now.
         groups.push(state.default_group_of(&ingress.vpc_id));
         let is_known = network::check_names(state, Vec::new(), groups.clone()).is_ok();
-        require(is_known, "With strict names, a service with a gateway connector must name a security group.")?;
+        require(is_known, Gap, "With strict names, a service with a gateway connector must name a security group.")?;
     }
     groups.push(ingress.security_group.clone());
     Ok(())

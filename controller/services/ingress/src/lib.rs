@@ -23,7 +23,7 @@ pub mod proto {
     include!(concat!(env!("OUT_DIR"), "/proto.rs"));
 }
 
-use drydock_kit::Origin::Aws;
+use drydock_kit::Origin::{self, Aws};
 use drydock_kit::taggable::{Notation, Taggable};
 use drydock_kit::{
     Apply, AwsError, DocumentKind, Integration, Query, Rpc, SCHEMA_KEPT_DATA, Scope, Service, State, Timer,
@@ -112,8 +112,8 @@ impl Integration for Ingress {
 }
 
 /// Refuses a request with `InvalidParameterException` unless a condition holds.
-fn require(holds: bool, message: impl Into<String>) -> Result<(), AwsError> {
-    if holds { Ok(()) } else { Err(AwsError::invalid_parameter(Aws, message)) }
+fn require(holds: bool, origin: Origin, message: impl Into<String>) -> Result<(), AwsError> {
+    if holds { Ok(()) } else { Err(AwsError::invalid_parameter(origin, message)) }
 }
 
 /// Refuses the numbers that gRPC admits for an enum, but that the enum doesn't have.
@@ -122,7 +122,11 @@ fn check_enums(request: &impl serde::Serialize) -> Result<(), AwsError> {
 }
 
 fn check_infrastructure_role(state: &State, role: &str) -> Result<(), AwsError> {
-    require(is_role_arn(role), "infrastructureRoleArn must be the ARN of an IAM role.")?;
+    require(is_role_arn(role), Aws, "infrastructureRoleArn must be the ARN of an IAM role.")?;
     let names = state.names();
-    require(!names.strict || names.has_role(role), format!("The infrastructure role {role} does not exist."))
+    require(
+        !names.strict || names.has_role(role),
+        Origin::missing(role),
+        format!("The infrastructure role {role} does not exist."),
+    )
 }

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use drydock_kit::Origin::Aws;
+use drydock_kit::Origin::{self, Aws};
+use drydock_kit::Premise;
 use drydock_kit::{AwsError, Scope, State};
 use drydock_proto::ecs;
 
@@ -16,10 +17,14 @@ pub(crate) fn subnets_or_default(state: &State, scope: &Scope, named: &[String])
     if named.is_empty() {
         let defaults = state.known_subnets(scope).into_iter().filter(|subnet| subnet.is_default);
         let ids: Vec<String> = defaults.map(|subnet| subnet.id.to_string()).take(SUBNETS_MAX).collect();
-        require(!ids.is_empty(), "There are no default subnets. Specify subnets in networkConfiguration.")?;
+        require(
+            !ids.is_empty(),
+            Origin::Given(Premise::Scope),
+            "There are no default subnets. Specify subnets in networkConfiguration.",
+        )?;
         return Ok(ids);
     }
-    require(named.len() <= SUBNETS_MAX, format!("subnets can have at most {SUBNETS_MAX} items."))?;
+    require(named.len() <= SUBNETS_MAX, Aws, format!("subnets can have at most {SUBNETS_MAX} items."))?;
     check_names(state, named.to_vec(), Vec::new())?;
     vpc_of(state, named)?;
     Ok(named.to_vec())

@@ -15,6 +15,7 @@ use crate::{last_part, requests};
 
 /// Aliases of one state machine. Further aliases are refused.
 const ALIASES_MAX: usize = 100;
+const NOT_FOUND: &str = "Request references a resource that does not exist.";
 
 /// Under MACHINE:NAME.
 #[derive(Serialize, Deserialize)]
@@ -73,7 +74,7 @@ impl Alias {
 }
 
 fn not_found(arn: &str) -> AwsError {
-    refused(Origin::missing(arn), "ResourceNotFound", "Request references a resource that does not exist.")
+    refused(Origin::missing(arn), "ResourceNotFound", NOT_FOUND)
 }
 
 pub(crate) fn find(records: &Records<'_>, arn: &str) -> Option<Alias> {
@@ -141,8 +142,9 @@ fn check_versions(records: &Records<'_>, alias: &Alias) -> Result<(), AwsError> 
 
 pub(crate) fn create(records: &Records<'_>, request: &Members) -> Result<Decided, AwsError> {
     let Settings { description, routing_configuration } = typed(request)?;
-    let routes = routing_configuration.ok_or_else(|| not_found(""))?;
-    let (machine_arn, _) = split_arn(&routes.first().ok_or_else(|| not_found(""))?.version_arn);
+    let no_route = || refused(Aws, "ResourceNotFound", NOT_FOUND);
+    let routes = routing_configuration.ok_or_else(no_route)?;
+    let (machine_arn, _) = split_arn(&routes.first().ok_or_else(no_route)?.version_arn);
     let arn = format!("{machine_arn}:{}", text(request, "name"));
     if let Some(known) = find(records, &arn) {
         if known.routes != routes || known.description != description {

@@ -38,7 +38,6 @@ pub(crate) fn policy_in(action: &str) -> Option<&str> {
 }
 
 pub(crate) fn check(_: &Records<'_>, alarm: &mut Members) -> Result<(), AwsError> {
-    let invalid = |text| refused(Aws, "ValidationError", text);
     if alarm.has("EvaluationCriteria") {
         return Ok(());
     }
@@ -48,31 +47,38 @@ pub(crate) fn check(_: &Records<'_>, alarm: &mut Members) -> Result<(), AwsError
         "The value {treatment:.255} is not supported for TreatMissingData parameter. Supported values are [breaching, notBreaching, ignore, missing]."
     );
     first_problem(&[
-        (!(1..=255).contains(&alarm.text("AlarmName").chars().count()), "AlarmName must have 1 to 255 characters."),
-        (periods == 0, "EvaluationPeriods must be at least 1."),
-        (!alarm.has("ComparisonOperator"), "ComparisonOperator must be specified."),
-        (!alarm.has("Threshold") && !alarm.has("ThresholdMetricId"), "Threshold must be specified."),
+        (
+            !(1..=255).contains(&alarm.text("AlarmName").chars().count()),
+            Aws,
+            "AlarmName must have 1 to 255 characters.",
+        ),
+        (periods == 0, Aws, "EvaluationPeriods must be at least 1."),
+        (!alarm.has("ComparisonOperator"), Aws, "ComparisonOperator must be specified."),
+        (!alarm.has("Threshold") && !alarm.has("ThresholdMetricId"), Aws, "Threshold must be specified."),
         (
             alarm.count("DatapointsToAlarm") > Some(periods),
+            Aws,
             "DatapointsToAlarm must be less than or equal to EvaluationPeriods",
         ),
-        (!matches!(treatment, "" | "breaching" | "notBreaching" | "ignore" | "missing"), &unknown_treatment),
-        (is_single != alarm.has("MetricName"), "Exactly one of MetricName and Metrics must be specified."),
-        (is_single && !(alarm.has("Namespace") && alarm.has("Period")), "Namespace and Period must be specified."),
+        (!matches!(treatment, "" | "breaching" | "notBreaching" | "ignore" | "missing"), Aws, &unknown_treatment),
+        (is_single != alarm.has("MetricName"), Aws, "Exactly one of MetricName and Metrics must be specified."),
+        (is_single && !(alarm.has("Namespace") && alarm.has("Period")), Aws, "Namespace and Period must be specified."),
         (
             is_single && alarm.has("Statistic") == alarm.has("ExtendedStatistic"),
+            Aws,
             "Exactly one of Statistic and ExtendedStatistic must be specified.",
         ),
-        (alarm.list("Metrics").len() > 20, "An alarm can have at most 20 metrics and expressions."),
+        (alarm.list("Metrics").len() > 20, Aws, "An alarm can have at most 20 metrics and expressions."),
         (
             ACTION_LISTS.iter().any(|list| alarm.list(list).len() > 5),
+            Aws,
             "An alarm can have at most 5 actions for each state.",
         ),
     ])
-    .map_err(invalid)?;
+    .map_err(|flaw| refused(flaw.origin, "ValidationError", flaw.text))?;
     let period = match Condition::of(alarm) {
         Ok(condition) => condition.period,
-        Err(Problem::Invalid(text)) => return Err(invalid(text)),
+        Err(Problem::Invalid(text)) => return Err(refused(Aws, "ValidationError", text)),
         // The alarm is only recorded, with a warning.
         Err(Problem::Unsupported(_)) => return Ok(()),
     };
@@ -82,10 +88,10 @@ pub(crate) fn check(_: &Records<'_>, alarm: &mut Members) -> Result<(), AwsError
     );
     let is_period = matches!(period, 10 | 20 | 30) || (period > 0 && period.is_multiple_of(60));
     first_problem(&[
-        (!is_period, "Period must be 10, 20, 30 or a multiple of 60"),
-        (period * u64::from(periods) > limit, &too_long),
+        (!is_period, Aws, "Period must be 10, 20, 30 or a multiple of 60"),
+        (period * u64::from(periods) > limit, Aws, &too_long),
     ])
-    .map_err(invalid)
+    .map_err(|flaw| refused(flaw.origin, "ValidationError", flaw.text))
 }
 
 /// Follows a write of an alarm. An alarm that an earlier release recorded stays without a watch.

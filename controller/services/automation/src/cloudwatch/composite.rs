@@ -49,14 +49,19 @@ pub(super) fn screen_type(query: &Query<'_>, given: &Members) -> Result<(), AwsE
 pub(super) fn screen(leader: &Leader<'_>, given: &mut Members) -> Result<(), AwsError> {
     let invalid = |text: String| refused(Aws, "ValidationError", text);
     first_problem(&[
-        (!(1..=255).contains(&given.text("AlarmName").chars().count()), "AlarmName must have 1 to 255 characters."),
-        (given.text(RULE).len() > RULE_BYTES_MAX, "AlarmRule can have at most 10240 characters."),
+        (
+            !(1..=255).contains(&given.text("AlarmName").chars().count()),
+            Aws,
+            "AlarmName must have 1 to 255 characters.",
+        ),
+        (given.text(RULE).len() > RULE_BYTES_MAX, Aws, "AlarmRule can have at most 10240 characters."),
         (
             super::all_actions(given).any(|action| action.contains(":scalingPolicy:")),
+            Aws,
             "A composite alarm can't have a scaling action.",
         ),
     ])
-    .map_err(invalid)?;
+    .map_err(|flaw| refused(flaw.origin, "ValidationError", flaw.text))?;
     let mut missing = Vec::new();
     let mut note_missing = |name: &str, _: &str| {
         missing.extend(load_alarm(leader.state, leader.scope, name).is_none().then(|| name.to_owned()));

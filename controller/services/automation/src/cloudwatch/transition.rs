@@ -28,12 +28,13 @@ pub(super) fn set_state(apply: &mut Apply<'_>, given: &Members) -> Answered {
     first_problem(&[
         (
             !matches!(&*state, "OK" | "ALARM" | "INSUFFICIENT_DATA"),
+            Aws,
             "StateValue must be OK, ALARM or INSUFFICIENT_DATA.",
         ),
-        (reason.chars().count() > 1_023, "StateReason can have at most 1023 characters."),
-        (reason_data.chars().count() > 4_000, "StateReasonData can have at most 4000 characters."),
+        (reason.chars().count() > 1_023, Aws, "StateReason can have at most 1023 characters."),
+        (reason_data.chars().count() > 4_000, Aws, "StateReasonData can have at most 4000 characters."),
     ])
-    .map_err(|text| refused(Aws, "ValidationError", text))?;
+    .map_err(|flaw| refused(flaw.origin, "ValidationError", flaw.text))?;
     if !reason_data.is_empty() && serde_json::from_str::<Value>(&reason_data).is_err() {
         return Err(refused(Aws, "InvalidFormatFault", "StateReasonData must be JSON."));
     }

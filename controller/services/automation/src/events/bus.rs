@@ -172,10 +172,10 @@ pub(super) fn put_events(apply: &mut Apply<'_>, given: &Members) -> Answered {
     });
     let bytes: usize = texts.filter_map(Value::as_str).map(str::len).sum();
     resource::first_problem(&[
-        (!(1..=ENTRIES_MAX).contains(&entries.len()), "Parameter Entries must have 1 to 10 members."),
-        (bytes > BYTES_MAX, "Total size of the entries in the request is over the limit."),
+        (!(1..=ENTRIES_MAX).contains(&entries.len()), Aws, "Parameter Entries must have 1 to 10 members."),
+        (bytes > BYTES_MAX, Aws, "Total size of the entries in the request is over the limit."),
     ])
-    .map_err(|text| refused(Aws, "ValidationException", text))?;
+    .map_err(|flaw| refused(flaw.origin, "ValidationException", flaw.text))?;
     let result = |entry| match put_event(apply, entry) {
         Ok(id) => json!({ "EventId": id }),
         Err((code, message)) => json!({ "ErrorCode": code, "ErrorMessage": message }),

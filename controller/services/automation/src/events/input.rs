@@ -2,10 +2,11 @@
 
 use std::borrow::Cow;
 
+use drydock_kit::Origin::Aws;
 use drydock_kit::{Apply, SCHEMA_KEPT_DATA};
 use serde_json::{Value, json};
 
-use crate::resource::{Fields as _, ISO, first_problem, format_time, render};
+use crate::resource::{Fields as _, Flaw, ISO, first_problem, format_time, render};
 
 /// Characters of a constant input or a template. More are refused.
 const TEXT_CHARS_MAX: usize = 8_192;
@@ -37,7 +38,7 @@ fn placeholder(text: &str) -> Option<&str> {
     (end > 0 && inner[end..].starts_with('>')).then(|| &inner[..end])
 }
 
-pub(super) fn check(target: &Value) -> Result<(), String> {
+pub(super) fn check(target: &Value) -> Result<(), Flaw> {
     let (id, template, paths) = (
         target.text("Id"),
         target["InputTransformer"].text("InputTemplate"),
@@ -54,19 +55,30 @@ pub(super) fn check(target: &Value) -> Result<(), String> {
     let is_broken = template.trim_start().starts_with('{')
         && fill(template, false, |_| None).is_ok_and(|text| text.parse::<Value>().is_err());
     first_problem(&[
-        (is_broken, &format!("Invalid InputTemplate for target {id}: the template isn't JSON.")),
-        (forms > 1, &format!("Only one of Input, InputPath, or InputTransformer must be provided for target {id}.")),
+        (is_broken, Aws, &format!("Invalid InputTemplate for target {id}: the template isn't JSON.")),
+        (
+            forms > 1,
+            Aws,
+            &format!("Only one of Input, InputPath, or InputTransformer must be provided for target {id}."),
+        ),
         (
             [template, target.text("Input")].iter().any(|text| text.chars().count() > TEXT_CHARS_MAX),
+            Aws,
             "An input can have at most 8192 characters.",
         ),
         (
             target.has("Input") && serde_json::from_str::<Value>(target.text("Input")).is_err(),
+            Aws,
             &format!("JSON syntax error in input for target {id}."),
         ),
-        (all_paths.len() > 100 || !all_paths.iter().all(is_path), &format!("An input path of target {id} is invalid.")),
+        (
+            all_paths.len() > 100 || !all_paths.iter().all(is_path),
+            Aws,
+            &format!("An input path of target {id} is invalid."),
+        ),
         (
             unknown.is_some(),
+            Aws,
             &format!("InputTemplate for target {id} contains invalid placeholder {}.", unknown.unwrap_or_default()),
         ),
     ])

@@ -126,14 +126,16 @@ pub(super) fn check_rule(records: &Records<'_>, given: &mut Members) -> Result<(
     first_problem(&[
         (
             !is_name(given.text("Name"), 64),
+            Aws,
             "Parameter Name must have 1 to 64 letters, digits, dots, hyphens or underscores.",
         ),
         (
             given.has("ScheduleExpression") && bus != DEFAULT_BUS,
+            Aws,
             "ScheduleExpression is supported only on the default event bus.",
         ),
     ])
-    .map_err(|text| records.invalid(Aws, text))?;
+    .map_err(|flaw| records.invalid(flaw.origin, flaw.text))?;
     if given.has("EventPattern") { pattern(given.text("EventPattern")).map(drop) } else { Ok(()) }
 }
 
@@ -148,7 +150,7 @@ pub(super) fn check_targets(records: &Records<'_>, given: &mut Members) -> Resul
             "The requested resource exceeds the maximum number allowed.",
         ));
     }
-    new.iter().try_for_each(targets::check_of_rule).map_err(|text| records.invalid(Aws, text))
+    new.iter().try_for_each(targets::check_of_rule).map_err(|flaw| records.invalid(flaw.origin, flaw.text))
 }
 
 /// Follows a write of a rule. A rule that an earlier release recorded stays inactive.
@@ -185,13 +187,14 @@ pub(super) fn check_new_bus(records: &Records<'_>, given: &mut Members) -> Resul
         return Err(records.invalid(Gap, "Drydock has no partner event sources."));
     }
     first_problem(&[
-        (given.text("Name") == DEFAULT_BUS, "Event bus name must not be 'default'."),
+        (given.text("Name") == DEFAULT_BUS, Aws, "Event bus name must not be 'default'."),
         (
             !is_name(given.text("Name"), 256),
+            Aws,
             "Parameter Name must have 1 to 256 letters, digits, dots, hyphens or underscores.",
         ),
     ])
-    .map_err(|text| records.invalid(Aws, text))
+    .map_err(|flaw| records.invalid(flaw.origin, flaw.text))
 }
 
 pub(super) fn screen_archive(leader: &Leader<'_>, given: &mut Members) -> Result<(), AwsError> {
@@ -207,10 +210,10 @@ pub(super) fn screen_archive(leader: &Leader<'_>, given: &mut Members) -> Result
 pub(super) fn check_bus_is_unused(records: &Records<'_>, given: &mut Members) -> Result<(), AwsError> {
     let bus = bus_in(given.field("Name"));
     first_problem(&[
-        (bus == DEFAULT_BUS, "Cannot delete event bus default."),
-        (!records.names_under(records.kind(RULE), &bus).is_empty(), "Cannot delete an event bus that has rules."),
+        (bus == DEFAULT_BUS, Aws, "Cannot delete event bus default."),
+        (!records.names_under(records.kind(RULE), &bus).is_empty(), Aws, "Cannot delete an event bus that has rules."),
     ])
-    .map_err(|text| records.invalid(Aws, text))
+    .map_err(|flaw| records.invalid(flaw.origin, flaw.text))
 }
 
 /// The default bus has always existed.

@@ -2,6 +2,7 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use drydock_kit::Origin::Aws;
 use drydock_kit::Scope;
 use drydock_kit::table::rows::{set, some};
 use drydock_policy::Arn;
@@ -9,7 +10,7 @@ use serde_json::{Value, json};
 
 use super::input;
 use super::invocation::Cause;
-use crate::resource::{Fields as _, first_problem};
+use crate::resource::{Fields as _, Flaw, first_problem};
 
 /// The kinds of targets that Drydock invokes.
 pub(crate) enum Kind<'a> {
@@ -77,9 +78,9 @@ impl<'a> Kind<'a> {
 }
 
 /// The checks that rules and schedules share.
-pub(crate) fn check(target: &Value) -> Result<(), String> {
+pub(crate) fn check(target: &Value) -> Result<(), Flaw> {
     let arn = Arn::parse(target.text("Arn"))
-        .ok_or("Parameter Arn is not valid. Reason: Provided Arn is not in correct format.")?;
+        .ok_or_else(|| Flaw::new(Aws, "Parameter Arn is not valid. Reason: Provided Arn is not in correct format."))?;
     let (ecs, retries) = (&target["EcsParameters"], &target["RetryPolicy"]);
     let is_outside = |fields: &Value, name, min, max| {
         fields.has(name) && !fields.count(name).is_some_and(|count| (min..=max).contains(&count))
@@ -87,31 +88,39 @@ pub(crate) fn check(target: &Value) -> Result<(), String> {
     let is_public = ecs["NetworkConfiguration"]["awsvpcConfiguration"]["AssignPublicIp"] == "ENABLED";
     let is_fifo = arn.service == "sqs" && arn.resource.ends_with(".fifo");
     first_problem(&[
-        (arn.service == "ecs" && ecs.is_null(), "Parameter(s) EcsParameters must be specified for the target."),
+        (arn.service == "ecs" && ecs.is_null(), Aws, "Parameter(s) EcsParameters must be specified for the target."),
         (
             is_public && ecs["LaunchType"] == "EC2",
+            Aws,
             "Parameter AssignPublicIp for the target is not supported when launch type is EC2",
         ),
-        (is_outside(ecs, "TaskCount", 1, 10), "Parameter TaskCount must be from 1 to 10."),
+        (is_outside(ecs, "TaskCount", 1, 10), Aws, "Parameter TaskCount must be from 1 to 10."),
         (
             is_fifo && !target["SqsParameters"].has("MessageGroupId"),
+            Aws,
             "Parameter(s) SqsParameters must be specified for a FIFO queue.",
         ),
-        (is_outside(retries, "MaximumRetryAttempts", 0, 185), "Parameter MaximumRetryAttempts must be from 0 to 185."),
+        (
+            is_outside(retries, "MaximumRetryAttempts", 0, 185),
+            Aws,
+            "Parameter MaximumRetryAttempts must be from 0 to 185.",
+        ),
         (
             is_outside(retries, "MaximumEventAgeInSeconds", 60, 86_400),
+            Aws,
             "Parameter MaximumEventAgeInSeconds must be from 60 to 86400.",
         ),
     ])
 }
 
-pub(super) fn check_of_rule(target: &Value) -> Result<(), String> {
+pub(super) fn check_of_rule(target: &Value) -> Result<(), Flaw> {
     first_problem(&[
         (
             !super::is_name(target.text("Id"), 64),
+            Aws,
             "Parameter Id must have 1 to 64 letters, digits, dots, hyphens or underscores.",
         ),
-        (target.text("Arn").contains(":aws-sdk:"), "Only schedules can have universal targets."),
+        (target.text("Arn").contains(":aws-sdk:"), Aws, "Only schedules can have universal targets."),
     ])?;
     check(target).and_then(|()| input::check(target))
 }

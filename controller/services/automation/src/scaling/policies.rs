@@ -1,6 +1,6 @@
 //! The checks of scaling policies, and the alarms that target tracking creates.
 
-use drydock_kit::Origin;
+use drydock_kit::Origin::{self, Aws, Gap};
 use drydock_kit::table::rows::{set, some};
 use drydock_kit::table::{Changed, Members, Records, changes, write_by_name};
 use drydock_kit::{Apply, AwsError, refused};
@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use super::target::{Target, name_of, names_in};
 use super::{POLICIES, POLICY, TARGET};
 use crate::cloudwatch;
-use crate::resource::{self, Fields, first_problem, render};
+use crate::resource::{self, Fields, Flaw, first_problem, render};
 
 pub(super) const TRACKING: &str = "TargetTrackingScalingPolicyConfiguration";
 pub(super) const STEPS: &str = "StepScalingPolicyConfiguration";
@@ -56,85 +56,101 @@ pub(super) fn check(records: &Records<'_>, given: &mut Members) -> Result<(), Aw
     }
     let checked = match whole.text("PolicyType") {
         kind if known.is_some_and(|known| known.text("PolicyType") != kind) => {
-            Err("You cannot change a StepScaling policy to a non StepScaling policy, or vice versa.".to_owned())
+            Err(Flaw::new(Aws, "You cannot change a StepScaling policy to a non StepScaling policy, or vice versa."))
         }
         _ if whole.text("ServiceNamespace") != "ecs" => Ok(()),
         "StepScaling" => check_steps(whole.field(STEPS)),
         "TargetTrackingScaling" => check_tracking(records, &whole),
         _ => Ok(()),
     };
-    checked.map_err(|text| records.invalid(Origin::Quota, text))
+    checked.map_err(|flaw| records.invalid(flaw.origin, flaw.text))
 }
 
 fn is_not_a_count(configuration: &Value, name: &str) -> bool {
     configuration.has(name) && configuration.count(name).is_none()
 }
 
-fn check_steps(configuration: &Value) -> Result<(), String> {
+fn check_steps(configuration: &Value) -> Result<(), Flaw> {
     let (steps, kind) = (configuration.list("StepAdjustments"), configuration.text("AdjustmentType"));
     let mut ranges: Vec<_> = steps.iter().map(bounds).collect();
     ranges.sort_unstable();
     let (lowest, highest) = (ranges.first().map_or(0, |range| range.0), ranges.last().map_or(0, |range| range.1));
     first_problem(&[
-        (!(1..=STEPS_MAX).contains(&steps.len()), "A step scaling policy must have 1 to 20 step adjustments."),
-        (kind.is_empty(), "A step scaling policy must have an adjustment type."),
-        (is_not_a_count(configuration, "Cooldown"), "Cooldown cannot be negative."),
+        (
+            !(1..=STEPS_MAX).contains(&steps.len()),
+            if steps.is_empty() { Aws } else { Origin::Quota },
+            "A step scaling policy must have 1 to 20 step adjustments.",
+        ),
+        (kind.is_empty(), Aws, "A step scaling policy must have an adjustment type."),
+        (is_not_a_count(configuration, "Cooldown"), Aws, "Cooldown cannot be negative."),
         (
             ranges.contains(&(i128::MIN, i128::MAX)),
+            Aws,
             "Both lower and upper bounds of a step adjustment cannot be left unspecified.",
         ),
         (
             ranges.iter().any(|(lower, upper)| lower >= upper),
+            Aws,
             "Lower bound must be less than upper bound for a step adjustment.",
         ),
         (
             ranges.windows(2).any(|pair| pair[0].1 != pair[1].0),
+            Aws,
             "Step adjustment intervals cannot overlap or have gaps between them.",
         ),
         (
             lowest < 0 && lowest != i128::MIN,
+            Aws,
             "There must be a step adjustment with an unspecified lower bound when one step adjustment has a negative lower bound.",
         ),
         (
             highest > 0 && highest != i128::MAX,
+            Aws,
             "There must be a step adjustment with an unspecified upper bound when one step adjustment has a positive upper bound.",
         ),
         (
             kind == "ExactCapacity" && steps.iter().any(|step| is_not_a_count(step, "ScalingAdjustment")),
+            Aws,
             "An exact capacity cannot be negative.",
         ),
         (
             kind != "PercentChangeInCapacity" && configuration.count("MinAdjustmentMagnitude") > Some(0),
+            Aws,
             "MinAdjustmentMagnitude is only supported by the adjustment type PercentChangeInCapacity.",
         ),
     ])
 }
 
-fn check_tracking(records: &Records<'_>, policy: &Members) -> Result<(), String> {
+fn check_tracking(records: &Records<'_>, policy: &Members) -> Result<(), Flaw> {
     let (configuration, kind) = (policy.field(TRACKING), predefined(policy));
     first_problem(&[
         (
             configuration.exact("TargetValue") <= Some(0),
+            Aws,
             "A target tracking policy needs a target value that is greater than 0.",
         ),
         (
             kind.is_empty() != configuration.has("CustomizedMetricSpecification"),
+            Aws,
             "Exactly one of a predefined and a customized metric must be specified.",
         ),
         (
             !kind.is_empty() && kind != REQUESTS && !kind.starts_with("ECSServiceAverage"),
+            Gap,
             "The predefined metric type is not supported for ECS services.",
         ),
         (
             kind == REQUESTS && labelled(policy).is_none(),
+            Aws,
             "Resource label should be specified for predefined metric type ALBRequestCountPerTarget",
         ),
         (
             is_not_a_count(configuration, "ScaleInCooldown") || is_not_a_count(configuration, "ScaleOutCooldown"),
+            Aws,
             "A cooldown cannot be negative.",
         ),
     ])?;
-    cloudwatch::check(records, &mut alarm(policy, true, "")).map_err(|error| error.message)
+    cloudwatch::check(records, &mut alarm(policy, true, "")).map_err(|error| Flaw::new(error.origin, error.message))
 }
 
 /// The fields of an alarm that name the policy's metric.

@@ -100,31 +100,32 @@ pub(super) fn check_target(records: &Records<'_>, given: &mut Members) -> Result
         (records.named(records.kind(TARGET), given).is_ok(), service(records.state, records.scope, id));
     first_problem(&[(
         is_ecs && (given.text("ScalableDimension") != DIMENSION || names_in(id).is_none()),
+        Aws,
         "Unsupported service namespace, resource type or scalable dimension",
     )])
-    .map_err(|text| records.invalid(Aws, text))?;
+    .map_err(|flaw| records.invalid(flaw.origin, flaw.text))?;
     if is_ecs && service.is_none() {
         return Err(records.invalid(Origin::missing(id), format!("ECS service doesn't exist: {id:.600}")));
     }
     first_problem(&[
-        (is_ecs && service.is_some_and(|row| row.is_daemon()), "A service with the DAEMON scheduling strategy can't be scaled."),
-        (["MinCapacity", "MaxCapacity"].iter().any(|name| given.has(name) && given.count(name).is_none()), "A capacity must be a whole number that isn't negative."),
+        (is_ecs && service.is_some_and(|row| row.is_daemon()), Aws, "A service with the DAEMON scheduling strategy can't be scaled."),
+        (["MinCapacity", "MaxCapacity"].iter().any(|name| given.has(name) && given.count(name).is_none()), Aws, "A capacity must be a whole number that isn't negative."),
         (
-            exists && given.field("Tags").as_object().is_some_and(|tags| !tags.is_empty()),
+            exists && given.field("Tags").as_object().is_some_and(|tags| !tags.is_empty()), Aws,
             "The scalable target that you tried to tag already exists. To update tags on an existing scalable target, use the TagResource API.",
         ),
     ])
-    .map_err(|text| records.invalid(Aws, text))
+    .map_err(|flaw| records.invalid(flaw.origin, flaw.text))
 }
 
 pub(super) fn screen_action(_: &Leader<'_>, given: &mut Members) -> Result<(), AwsError> {
     let syntax = "Schedule expressions must have the following syntax: rate(<number>\\s?(minutes?|hours?|days?)), \
                   cron(<cron_expression>) or at(yyyy-MM-dd'T'HH:mm:ss).";
     first_problem(&[
-        (calendar::time_zone(given.text("Timezone")).is_none(), "The time zone is not a valid IANA time zone."),
-        (given.has("Schedule") && Expression::parse(given.text("Schedule"), "").is_none(), syntax),
+        (calendar::time_zone(given.text("Timezone")).is_none(), Aws, "The time zone is not a valid IANA time zone."),
+        (given.has("Schedule") && Expression::parse(given.text("Schedule"), "").is_none(), Aws, syntax),
     ])
-    .map_err(|text| refused(Aws, "ValidationException", text))
+    .map_err(|flaw| refused(flaw.origin, "ValidationException", flaw.text))
 }
 
 /// An update keeps the fields that it leaves out, except for StartTime and EndTime.
@@ -147,15 +148,20 @@ pub(super) fn check_action(records: &Records<'_>, given: &mut Members) -> Result
     }
     let [min, max] = ["MinCapacity", "MaxCapacity"].map(|name| given.field("ScalableTargetAction").count(name));
     first_problem(&[
-        (!given.has("Schedule"), "A new scheduled action needs a Schedule."),
-        (min.is_none() && max.is_none(), "At least one of minimum capacity and maximum capacity should be provided."),
-        (max.is_some() && max < min, "Maximum capacity cannot be less than minimum capacity"),
+        (!given.has("Schedule"), Aws, "A new scheduled action needs a Schedule."),
+        (
+            min.is_none() && max.is_none(),
+            Aws,
+            "At least one of minimum capacity and maximum capacity should be provided.",
+        ),
+        (max.is_some() && max < min, Aws, "Maximum capacity cannot be less than minimum capacity"),
         (
             given.has("EndTime") && given.time("EndTime") < given.time("StartTime"),
+            Aws,
             "EndTime cannot be before StartTime.",
         ),
     ])
-    .map_err(|text| records.invalid(Aws, text))
+    .map_err(|flaw| records.invalid(flaw.origin, flaw.text))
 }
 
 /// Follows a write of a target, a policy or an action. A target that an earlier release recorded stays inactive with all its parts.

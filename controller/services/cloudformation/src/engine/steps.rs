@@ -4,7 +4,7 @@ use std::cell::RefCell;
 
 use drydock_kit::Origin::{Aws, Gap};
 use drydock_kit::resources::{Purpose, Report, ResourceType, Run, Stop, entries, items};
-use drydock_kit::{AwsError, Registry, SCHEMA_KEPT_DATA};
+use drydock_kit::{Registry, SCHEMA_KEPT_DATA, refused};
 use prost::Message as _;
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
@@ -299,12 +299,10 @@ impl Round<'_> {
         self.plan.resources.iter().find(|planned| planned.logical_id == resource.logical_id)
     }
 
-    /// With `like_aws`, a new service loses the race against a new listener that it doesn't depend on.
+    /// With `like_aws`, a new resource loses a certain race against a new resource that it doesn't depend on.
     fn check_race(&self, planned: &PlannedResource) -> Result<(), String> {
-        if !self.query.state.settings().like_aws
-            || planned.r#type != ordering::SERVICE
-            || self.stack.status == REVERTING
-        {
+        let Some(exception) = ordering::exception_of_loser(&planned.r#type) else { return Ok(()) };
+        if !self.query.state.settings().like_aws || self.stack.status == REVERTING {
             return Ok(());
         }
         let is_new = |name: &str| self.current(name).is_none_or(|resource| resource.born == self.stack.target);
@@ -315,7 +313,7 @@ impl Round<'_> {
             return Ok(());
         };
         let message = race.aws_error(|name| self.current(name).map_or(name, |group| &group.physical_id).to_owned());
-        Err(calls::reason(&AwsError::invalid_parameter(Aws, message).into()))
+        Err(calls::reason(&refused(Aws, exception, message).into()))
     }
 
     pub(super) fn begin_delete(&mut self, key: &str) {

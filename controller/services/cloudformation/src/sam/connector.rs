@@ -24,7 +24,7 @@ pub(super) fn embedded(expansion: &mut Expansion<'_>) -> Result<Vec<Source>, Pro
     let mut connectors = Vec::new();
     for (owner, resource) in entries(&expansion.original["Resources"]) {
         let Some(all) = resource.get("Connectors") else { continue };
-        require(all.is_object(), "Attribute 'Connectors' should be a map.")
+        require(all.is_object(), Aws, "Attribute 'Connectors' should be a map.")
             .map_err(|problem| super::expansion::blame(owner, owner, problem))?;
         for (name, entry) in entries(all) {
             let mut connector = Source::new(&format!("{owner}{name}"), owner, entry);
@@ -39,11 +39,11 @@ pub(super) fn embedded(expansion: &mut Expansion<'_>) -> Result<Vec<Source>, Pro
 /// Gives an embedded connector its type and its source.
 fn complete(expansion: &Expansion<'_>, connector: &mut Source) -> Result<(), Problem> {
     let is_taken = expansion.resources.contains_key(&connector.id);
-    require(!is_taken, "A resource with that id already exists within this template.")?;
+    require(!is_taken, Aws, "A resource with that id already exists within this template.")?;
     connector.attributes["Type"] = format!("{TYPE_PREFIX}Connector").into();
     let mut source =
         connector.properties.as_object_mut().and_then(|given| given.remove("SourceReference")).unwrap_or_default();
-    require(source.get("Id").is_none(), "'Id' shouldn't be defined in 'SourceReference'.")?;
+    require(source.get("Id").is_none(), Aws, "'Id' shouldn't be defined in 'SourceReference'.")?;
     *slot(&mut source, &["Id"])? = connector.origin.as_str().into();
     *slot(&mut connector.properties, &["Source"])? = source;
     Ok(())
@@ -52,10 +52,10 @@ fn complete(expansion: &Expansion<'_>, connector: &mut Source) -> Result<(), Pro
 pub(super) fn expand(expansion: &mut Expansion<'_>, connector: &Source) -> Result<(), Problem> {
     connector.check(&["Source{}! Destination! Permissions[]!"])?;
     let given = &connector.properties;
-    require(is_set(&given["Destination"]), "'Destination' is an empty list")?;
+    require(is_set(&given["Destination"]), Aws, "'Destination' is an empty list")?;
     let mut ids = Vec::new();
     for (index, destination) in one_or_many(&given["Destination"]).iter().enumerate() {
-        require(expansion.resources.len() <= RESOURCES_MAX, "The template has too many resources.")?;
+        require(expansion.resources.len() <= RESOURCES_MAX, Aws, "The template has too many resources.")?;
         let ends = json!({
             "Source": describe(expansion, &given["Source"], destination)?,
             "Destination": describe(expansion, destination, &given["Source"])?,
@@ -78,7 +78,7 @@ pub(super) fn expand(expansion: &mut Expansion<'_>, connector: &Source) -> Resul
 fn describe(expansion: &Expansion<'_>, given: &Value, other: &Value) -> Result<Value, Problem> {
     let is_explicit = entries(given).any(|(name, _)| name != "Id" && name != "Qualifier");
     let message = "Must provide 'Id' (with optional 'Qualifier') or a supported combination of other properties.";
-    require(is_explicit == given.get("Id").is_none(), message)?;
+    require(is_explicit == given.get("Id").is_none(), Aws, message)?;
     if is_explicit {
         let type_name = match literal(given, "Type")? {
             "AWS::Serverless::Api" => "AWS::ApiGateway::RestApi",
@@ -130,7 +130,7 @@ fn fill(value: &mut Value, known: &Value) -> Result<(), Problem> {
     let mut variables = json!({});
     for (name, _) in original.split("%{").skip(1).filter_map(|rest| rest.split_once('}')) {
         let replacement = name.split('.').fold(known, |structure, field| &structure[field]);
-        require(!replacement.is_null(), &format!("{name} is missing."))?;
+        require(!replacement.is_null(), Aws, &format!("{name} is missing."))?;
         let mark = format!("%{{{name}}}");
         if original == mark {
             value.clone_from(replacement);
@@ -162,7 +162,7 @@ fn profile(ends: &Value, permissions: &[Value]) -> Result<Value, Problem> {
     let is_asked_for = |names: &Value| items(names).iter().all(|name| permissions.contains(name));
     let are_complete = profile.get("ValidAccessCategories").is_none_or(|sets| items(sets).iter().any(is_asked_for));
     let message = format!("Unsupported 'Permissions' provided for connector from {from} to {to}.");
-    require(!permissions.is_empty() && are_known && are_complete, &message)?;
+    require(!permissions.is_empty() && are_known && are_complete, Aws, &message)?;
     fill(&mut profile, ends)?;
     if let Some(categories) = profile["AccessCategories"].as_object_mut() {
         categories.retain(|name, _| permissions.contains(&name.as_str().into()));

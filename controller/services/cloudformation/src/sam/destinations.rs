@@ -19,7 +19,7 @@ pub(super) fn add_config(
     let Some(given) = if_set(&source.properties["EventInvokeConfig"]) else { return Ok(()) };
     let given = expansion.resolved(given)?;
     let outcomes = &given["DestinationConfig"];
-    require(outcomes.is_object() || outcomes.is_null(), "Property 'DestinationConfig' should be a map.")?;
+    require(outcomes.is_object() || outcomes.is_null(), Aws, "Property 'DestinationConfig' should be a map.")?;
     let id = format!("{}EventInvokeConfig", source.id);
     let mut destinations = json!({});
     for outcome in ["OnSuccess", "OnFailure"] {

@@ -79,6 +79,7 @@ impl Source {
         let tags = &self.properties["Tags"];
         require(
             tags.get(mark).is_none(),
+            Aws,
             &format!("{mark} is a reserved Tag key name and cannot be set on your resource."),
         )?;
         Ok([vec![json!({ "Key": mark, "Value": "SAM" })], tag_list(tags)].concat())
@@ -178,7 +179,7 @@ impl<'a> Expansion<'a> {
         properties: Value,
         attributes: &str,
     ) -> Result<&mut Value, Problem> {
-        require(is_alphanumeric(id), "Logical ids must be alphanumeric.")?;
+        require(is_alphanumeric(id), Aws, "Logical ids must be alphanumeric.")?;
         if id != source.id && self.original["Resources"].get(id).is_some() {
             return Err(Problem::new(
                 Aws,
@@ -244,10 +245,10 @@ impl<'a> Expansion<'a> {
         let given = &structure[name];
         if given.is_object() {
             let is_complete = is_set(&given["Bucket"]) && is_set(&given["Key"]);
-            require(is_complete, &format!("'{name}' requires Bucket and Key properties to be specified."))?;
+            require(is_complete, Aws, &format!("'{name}' requires Bucket and Key properties to be specified."))?;
             return Ok(copied(given, "Bucket Key Version", Value::Null));
         }
-        require(given.is_string() || given.is_null(), &format!("'{name}' must be of type dict or string."))?;
+        require(given.is_string() || given.is_null(), Aws, &format!("'{name}' must be of type dict or string."))?;
         let uri = text(given);
         if self.surroundings.is_draft && !uri.contains("://") {
             return Ok(json!({ "Bucket": placeholder::of(name), "Key": placeholder::of(&uri) }));

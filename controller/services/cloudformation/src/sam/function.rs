@@ -1,6 +1,6 @@
 //! `AWS::Serverless::Function`: the function, its role, its version and alias, and its URL.
 
-use drydock_kit::Origin::Aws;
+use drydock_kit::Origin::{Aws, Gap};
 use drydock_kit::resources::{entries, items, text};
 use serde_json::{Value, json};
 
@@ -83,22 +83,24 @@ fn code(expansion: &Expansion<'_>, given: &Value) -> Result<Value, Problem> {
     let is_draft = expansion.surroundings.is_draft;
     if given["PackageType"] == "Image" {
         let has_runtime = has("Runtime") || has("Handler") || has("Layers");
-        require(!has_runtime, "Runtime, Handler, Layers cannot be present when PackageType is of type `Image`")?;
+        require(!has_runtime, Aws, "Runtime, Handler, Layers cannot be present when PackageType is of type `Image`")?;
         // `sam build` adds the image.
         require(
             has("ImageUri") || is_draft,
+            Gap,
             "'ImageUri' must be set. To build and push the image, use `sam build` and then `sam package` or `sam deploy`.",
         )?;
         return Ok(json!({ "ImageUri": or_default(&given["ImageUri"], crate::placeholder::of("ImageUri")) }));
     }
-    require(!has("PackageType") || given["PackageType"] == "Zip", "PackageType needs to be `Zip` or `Image`")?;
+    require(!has("PackageType") || given["PackageType"] == "Zip", Aws, "PackageType needs to be `Zip` or `Image`")?;
     require(
         has("Runtime") && has("Handler"),
+        Aws,
         "Runtime and Handler needs to be present when PackageType is of type `Zip`",
     )?;
-    require(!has("ImageConfig"), "ImageUri or ImageConfig cannot be present when PackageType is of type `Zip`")?;
+    require(!has("ImageConfig"), Aws, "ImageUri or ImageConfig cannot be present when PackageType is of type `Zip`")?;
     // Without either property, packaging takes the template's folder.
-    require(has("InlineCode") || has("CodeUri") || is_draft, "Only one of 'InlineCode' or 'CodeUri' can be set.")?;
+    require(has("InlineCode") || has("CodeUri") || is_draft, Aws, "Only one of 'InlineCode' or 'CodeUri' can be set.")?;
     let code = if has("InlineCode") {
         json!({ "ZipFile": given["InlineCode"] })
     } else {
@@ -123,6 +125,7 @@ fn base_role(expansion: &Expansion<'_>, given: &Value, is_traced: bool) -> Resul
     if let Some(queue) = if_set(&given["DeadLetterQueue"]) {
         require(
             is_set(&queue["TargetArn"]),
+            Aws,
             "'DeadLetterQueue' requires Type and TargetArn properties to be specified.",
         )?;
         let action = match queue["Type"].as_str() {
@@ -169,14 +172,14 @@ fn add_alias(expansion: &mut Expansion<'_>, source: &Source, function: &mut Valu
     let given = &source.properties;
     if !is_set(&given["AutoPublishAlias"]) {
         for name in ["ProvisionedConcurrencyConfig", "VersionDeletionPolicy"] {
-            require(!is_set(&given[name]), &format!("'{name}' requires 'AutoPublishAlias'."))?;
+            require(!is_set(&given[name]), Aws, &format!("'{name}' requires 'AutoPublishAlias'."))?;
         }
         return Ok(None);
     }
     let name = expansion.resolved_text(given, "AutoPublishAlias")?;
     let suffix = name.replace('-', "D").replace('_', "U");
     let is_valid = is_alphanumeric(&suffix) && !name.bytes().all(|byte| byte.is_ascii_digit());
-    require(is_valid, &format!("AutoPublishAlias name ('{name}') must match (?!^[0-9]+$)([a-zA-Z0-9-_]+)."))?;
+    require(is_valid, Aws, &format!("AutoPublishAlias name ('{name}') must match (?!^[0-9]+$)([a-zA-Z0-9-_]+)."))?;
 
     let version_id = version_id(expansion, source, function)?;
     let version = json!({ "FunctionName": reference(&source.id), "Description": given["VersionDescription"] });
@@ -237,6 +240,7 @@ fn add_url(expansion: &mut Expansion<'_>, source: &Source, function: &Value) -> 
     let auth = &config["AuthType"];
     require(
         auth == "NONE" || auth == "AWS_IAM" || is_function(auth) || is_function(config),
+        Aws,
         "AuthType is required to configure function property `FunctionUrlConfig`. Please provide either AWS_IAM or NONE.",
     )?;
     let url = copied(config, "AuthType Cors InvokeMode", json!({ "TargetFunctionArn": function }));

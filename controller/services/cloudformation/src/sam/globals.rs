@@ -36,9 +36,13 @@ pub(super) fn check(globals: &Value) -> Result<(), Problem> {
 pub(super) fn merge_into(source: &mut Source, section: &Value) -> Result<(), Problem> {
     let ignored = &source.attributes["IgnoreGlobals"];
     let Some(mut defaults) = section.as_object().filter(|_| ignored != "*").cloned() else { return Ok(()) };
-    require(ignored.is_array() || ignored.is_null(), "'IgnoreGlobals' must be '*' or a list of properties.")?;
+    require(ignored.is_array() || ignored.is_null(), Aws, "'IgnoreGlobals' must be '*' or a list of properties.")?;
     for name in items(ignored).iter().map(text) {
-        require(defaults.remove(&name).is_some(), &format!("'IgnoreGlobals' names '{name}', which isn't in Globals."))?;
+        require(
+            defaults.remove(&name).is_some(),
+            Aws,
+            &format!("'IgnoreGlobals' names '{name}', which isn't in Globals."),
+        )?;
     }
     // Other lists are joined, but a function has only one architecture.
     if source.properties.get("Architectures").is_some() {

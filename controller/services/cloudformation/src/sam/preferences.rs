@@ -23,9 +23,13 @@ pub(super) fn add_group(expansion: &mut Expansion<'_>, source: &Source, alias: O
     if is_off(&looked_up(expansion, &given["Enabled"])?) {
         return Ok(());
     }
-    require(is_set(&given["Type"]), "'DeploymentPreference' is missing required Property 'Type'")?;
+    require(is_set(&given["Type"]), Aws, "'DeploymentPreference' is missing required Property 'Type'")?;
     let hooks = &given["Hooks"];
-    require(hooks.is_object() || hooks.is_null(), "'Hooks' property of 'DeploymentPreference' must be a dictionary")?;
+    require(
+        hooks.is_object() || hooks.is_null(),
+        Aws,
+        "'Hooks' property of 'DeploymentPreference' must be a dictionary",
+    )?;
     let alias = alias.ok_or_else(|| {
         Problem::new(Aws, "'DeploymentPreference' requires AutoPublishAlias property to be specified.")
     })?;
@@ -88,7 +92,7 @@ fn alarms(given: &Value) -> Result<Value, Problem> {
     }
     let mut configuration = given.clone();
     for branch in branches(&mut configuration) {
-        require(branch.is_array(), "Alarms must be a list")?;
+        require(branch.is_array(), Aws, "Alarms must be a list")?;
         let alarms: Value = items(branch).iter().map(|name| json!({ "Name": name })).collect();
         let is_empty = items(branch).first().is_none_or(is_no_value);
         *branch = if is_empty { json!({}) } else { json!({ "Enabled": true, "Alarms": alarms }) };

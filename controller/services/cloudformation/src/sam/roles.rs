@@ -35,7 +35,7 @@ impl Role {
     /// Adds the entries of the property `Policies`.
     pub(super) fn add_policies(&mut self, expansion: &Expansion<'_>, source: &Source) -> Result<(), Problem> {
         let policies = one_or_many(&source.properties["Policies"]);
-        require(policies.len() <= POLICIES_MAX, &format!("A role can have at most {POLICIES_MAX} policies."))?;
+        require(policies.len() <= POLICIES_MAX, Aws, &format!("A role can have at most {POLICIES_MAX} policies."))?;
         for (index, policy) in policies.iter().enumerate() {
             let mut policy = policy.clone();
             let is_inline = convert(expansion, &mut policy, &source.id, index)
@@ -64,11 +64,12 @@ impl Role {
 /// Turns an entry of `Policies` into an ARN or an inline policy, and returns whether it is inline.
 fn convert(expansion: &Expansion<'_>, policy: &mut Value, owner: &str, index: usize) -> Result<bool, Problem> {
     if let Some(arguments) = policy.get("Fn::If") {
-        require(items(arguments).len() == 3, "Fn::If requires 3 arguments")?;
+        require(items(arguments).len() == 3, Aws, "Fn::If requires 3 arguments")?;
         let kinds = branches(policy).into_iter().map(|branch| convert(expansion, branch, owner, index));
         let kinds = kinds.collect::<Result<Vec<_>, _>>()?;
         require(
             kinds.first() == kinds.last(),
+            Aws,
             "Different policy types within the same Fn::If statement is unsupported.",
         )?;
         return Ok(kinds.contains(&true));
@@ -89,11 +90,12 @@ fn from_template(policy: &Value, index: usize) -> Result<Value, Problem> {
     let invalid = || Problem::new(Aws, format!("Policy at index {index} in the 'Policies' property is not valid"));
     let (name, arguments) = entries(policy).next().filter(|_| entries(policy).count() == 1).ok_or_else(invalid)?;
     let mut template = tables::policy_template(name).ok_or_else(invalid)?;
-    require(arguments.is_object(), &format!("Must specify valid parameter values for policy template '{name}'"))?;
+    require(arguments.is_object(), Aws, &format!("Must specify valid parameter values for policy template '{name}'"))?;
     let parameters = items(&template["Parameters"]).iter().map(text);
     let missing: Vec<String> = parameters.filter(|parameter| arguments.get(parameter).is_none()).collect();
     require(
         missing.is_empty(),
+        Aws,
         &format!("Following required parameters of template '{name}' don't have values: {missing:?}"),
     )?;
     let mut document = template["Definition"].take();

@@ -15,7 +15,7 @@ pub(super) fn application(expansion: &mut Expansion<'_>, source: &Source) -> Res
     let location = &source.properties["Location"];
     if location.is_object() {
         let is_complete = is_set(&location["ApplicationId"]) && is_set(&location["SemanticVersion"]);
-        require(is_complete, "'Location' must be a URL, or have an ApplicationId and a SemanticVersion.")?;
+        require(is_complete, Aws, "'Location' must be a URL, or have an ApplicationId and a SemanticVersion.")?;
         // Only the Serverless Application Repository has this template, so the resource remains as an unsupported one.
         expansion.replace(source, &source.id, "Serverless::Application", source.properties.clone())?;
         return Ok(());

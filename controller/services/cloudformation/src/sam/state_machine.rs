@@ -39,7 +39,7 @@ pub(super) fn expand(expansion: &mut Expansion<'_>, source: &Source) -> Result<(
     let mut role = Role::default();
     if is_set(&given["Role"]) {
         let message = "Specify either 'Role' or 'Policies' (but not both at the same time) or neither of them";
-        require(!is_set(&given["Policies"]), message)?;
+        require(!is_set(&given["Policies"]), Aws, message)?;
     } else {
         role.add_policies(expansion, source)?;
         if given["Tracing"]["Enabled"] == true {
@@ -84,7 +84,11 @@ fn add_alias(expansion: &mut Expansion<'_>, source: &Source) -> Result<Option<St
     let given = &source.properties;
     if !is_set(&given["AutoPublishAlias"]) {
         for name in ["UseAliasAsEventTarget", "DeploymentPreference"] {
-            require(!is_set(&given[name]), &format!("'{name}' requires 'AutoPublishAlias' property to be specified."))?;
+            require(
+                !is_set(&given[name]),
+                Aws,
+                &format!("'{name}' requires 'AutoPublishAlias' property to be specified."),
+            )?;
         }
         return Ok(None);
     }

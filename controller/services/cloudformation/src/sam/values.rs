@@ -1,7 +1,7 @@
 //! Reads and builds the JSON of templates. Users' values can have any shape, so they are only changed through [`slot`] and [`list`],
 //! which fail where indexing would panic.
 
-use drydock_kit::Origin::{Aws, Gap};
+use drydock_kit::Origin::{self, Aws, Gap};
 use drydock_kit::hex;
 use drydock_kit::resources::{entries, items};
 use drydock_kit::table::Members;
@@ -19,14 +19,14 @@ pub(super) fn lacks(is_needed: bool, message: &str) -> Result<(), Problem> {
 }
 
 /// Applies a rule of AWS's transform.
-pub(super) fn require(condition: bool, message: &str) -> Result<(), Problem> {
-    if condition { Ok(()) } else { Err(Problem::new(Aws, message)) }
+pub(super) fn require(condition: bool, origin: Origin, message: &str) -> Result<(), Problem> {
+    if condition { Ok(()) } else { Err(Problem::new(origin, message)) }
 }
 
 /// Checks a structure against lists of field names, which are separated by spaces. After a name, `{}` demands a map, `[]` demands a
 /// list, and a final `!` makes the field required. An intrinsic function can stand for any value.
 pub(super) fn check_fields(given: &Value, type_name: &str, lists: &[&str]) -> Result<(), Problem> {
-    require(given.is_object() || given.is_null(), &format!("The properties of {type_name} must be a map."))?;
+    require(given.is_object() || given.is_null(), Aws, &format!("The properties of {type_name} must be a map."))?;
     let rules = || lists.iter().flat_map(|list| list.split_whitespace());
     for (name, value) in entries(given) {
         let Some(rule) = rules().find(|rule| field_name(rule) == name) else {

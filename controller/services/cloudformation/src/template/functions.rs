@@ -226,7 +226,7 @@ impl<'a> Evaluator<'a> {
             ("Fn::GetStackOutput", _) if argument.is_object() => return (self.lookup)(name, argument),
             // An assertion about the account's resources is skipped.
             ("Fn::RefAll" | "Fn::ValueOf" | "Fn::ValueOfAll", _) => return Ok(None),
-            _ => return Err(error(Gap, format!("{name} isn't a function, or doesn't take these arguments."))),
+            _ => return Err(error(origin_of_misuse(name, argument), format!("{name} isn't a function, or doesn't take these arguments."))),
         }))
     }
 
@@ -263,6 +263,22 @@ impl<'a> Evaluator<'a> {
         parts.push(rest.into());
         self.finish("Fn::Join", json!(["", parts]))
     }
+}
+
+/// AWS refuses a known function whose argument has the wrong shape. It keeps adding functions, though, and converts more values than
+/// Drydock does. The shapes are those of cfn-lint's schemas.
+fn origin_of_misuse(name: &str, argument: &Value) -> Origin {
+    let count = items(argument).len();
+    let has_wrong_shape = match name {
+        "Ref" | "Fn::Base64" | "Fn::GetAZs" | "Fn::ImportValue" => !is_scalar(argument),
+        "Fn::And" | "Fn::Or" => count == 0,
+        "Fn::Not" => count != 1,
+        "Fn::Cidr" => !(2..=3).contains(&count),
+        "Fn::FindInMap" => count < 3,
+        "Fn::Length" => !argument.is_array(),
+        _ => false,
+    };
+    if has_wrong_shape { Aws } else { Gap }
 }
 
 /// `Fn::Cidr`.

@@ -1,5 +1,6 @@
 //! The scaling of an Express service, and the alarm that rolls its deployments back.
 
+use drydock_kit::Origin::Aws;
 use drydock_kit::{Apply, AwsError};
 use drydock_model::requests::services::DESIRED_COUNT_MAX;
 use drydock_proto::ecs::{ExpressGatewayScalingTarget, ExpressGatewayServiceScalingMetric as Metric};
@@ -37,15 +38,18 @@ pub(super) fn merged_scaling(
     let count_max = scaling.max_task_count();
     require(
         (0..=DESIRED_COUNT_MAX).contains(&count_max),
+        Aws,
         format!("maxTaskCount must be between 0 and {DESIRED_COUNT_MAX}."),
     )?;
     require(
         (0..=count_max).contains(&scaling.min_task_count()),
+        Aws,
         format!("minTaskCount must be between 0 and maxTaskCount, which is {count_max}."),
     )?;
     let value_max = if scaling.auto_scaling_metric() == Metric::RequestCountPerTarget { REQUESTS_MAX } else { 100 };
     require(
         (1..=value_max).contains(&scaling.auto_scaling_target_value()),
+        Aws,
         format!("autoScalingTargetValue must be between 1 and {value_max} for this metric."),
     )?;
     Ok(scaling)

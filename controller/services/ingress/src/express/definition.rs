@@ -114,6 +114,7 @@ pub(super) fn resolve(
     }
     require(
         fields.definition_arn.is_none(),
+        Aws,
         "taskDefinitionArn cannot be combined with primaryContainer, executionRoleArn, taskRoleArn, cpu, memory or cpuArchitecture.",
     )?;
     let mut registration = match current {
@@ -217,11 +218,11 @@ fn set_container(
     container: &mut ecs::ContainerDefinition,
     asked: &ecs::ExpressGatewayContainer,
 ) -> Result<(), AwsError> {
-    require(!asked.image().is_empty(), "primaryContainer must have an image.")?;
+    require(!asked.image().is_empty(), Aws, "primaryContainer must have an image.")?;
     if let Some(port) = asked.container_port
         && container.port_mappings.iter().all(|mapping| mapping.container_port() != port)
     {
-        require((1..=65_535).contains(&port), "containerPort must be between 1 and 65535.")?;
+        require((1..=65_535).contains(&port), Aws, "containerPort must be between 1 and 65535.")?;
         container.port_mappings = vec![port_mapping(port)];
     }
     container.image.clone_from(&asked.image);
@@ -246,6 +247,7 @@ fn prepare_logs(
     let prefix = asked.map_or("ecs", |logs| logs.log_stream_prefix());
     require(
         !group.is_empty() && !prefix.is_empty(),
+        Aws,
         "awsLogsConfiguration must have a logGroup and a logStreamPrefix.",
     )?;
     if apply.state.log_group(apply.scope, group).is_none() {

@@ -8,6 +8,7 @@ pub(crate) mod resources;
 use std::sync::Arc;
 
 use drydock_kit::Origin::{self, Aws};
+use drydock_kit::Premise;
 use drydock_kit::{Apply, AwsError, ExceptionName, Millis, Query, Scope, State};
 use drydock_model::arn::{EcsArn, Resource, check_scope};
 use drydock_model::requests::clusters::DEFAULT_CLUSTER;
@@ -91,7 +92,11 @@ fn create(apply: &mut Apply<'_>, request: &ecs::CreateExpressGatewayServiceReque
     names::check(ExceptionName::InvalidParameter, "serviceName", &name)?;
     let namesake =
         apply.state.service_by_name(cluster.id, &name).filter(|service| service.status == ServiceStatus::Active);
-    require(namesake.is_none(), format!("A service named {name} already exists in the cluster {}.", cluster.name))?;
+    require(
+        namesake.is_none(),
+        Aws,
+        format!("A service named {name} already exists in the cluster {}.", cluster.name),
+    )?;
 
     let mut settings = ExpressSettings {
         infrastructure_role_arn: request.infrastructure_role_arn().to_owned(),
@@ -100,7 +105,7 @@ fn create(apply: &mut Apply<'_>, request: &ecs::CreateExpressGatewayServiceReque
     };
     let owner = Owner { cluster: &cluster.name, service: &name, tags: &request.tags };
     let task_definition = definition::resolve(apply, &owner, &mut settings, None, &TaskFields::from(request))?;
-    require(task_definition.is_some(), "Either primaryContainer or taskDefinitionArn must be specified.")?;
+    require(task_definition.is_some(), Aws, "Either primaryContainer or taskDefinitionArn must be specified.")?;
     let asked_network = request.network_configuration.clone().unwrap_or_default();
     let subnets = network::subnets_or_default(apply.state, apply.scope, &asked_network.subnets)?;
     let is_public = network::are_public(apply.state, &subnets);
@@ -149,7 +154,7 @@ fn generated_name(apply: &mut Apply<'_>, request: &ecs::CreateExpressGatewayServ
 
 /// The hidden connector keeps the health check path in the service's revision, so that a rollback restores the path.
 fn connector(path: &str) -> Result<ecs::GatewayConnector, AwsError> {
-    require(path.starts_with('/'), "healthCheckPath must start with a forward slash.")?;
+    require(path.starts_with('/'), Aws, "healthCheckPath must start with a forward slash.")?;
     let check = ecs::GatewayConnectorHealthCheck { health_check_path: Some(path.to_owned()), ..Default::default() };
     Ok(ecs::GatewayConnector { health_check: Some(check), ..Default::default() })
 }
@@ -265,9 +270,13 @@ fn updated_network(
         vpc.subnets = network::subnets_or_default(apply.state, apply.scope, &asked.subnets)?;
         for route in &ingress.routes {
             let keeps_access = network::are_public(apply.state, &vpc.subnets) == route.is_public;
-            require(keeps_access, "An Express service cannot move between public and private subnets.")?;
+            require(keeps_access, Aws, "An Express service cannot move between public and private subnets.")?;
             let is_reachable = balancers::covers_zones(apply.state, apply.scope, &route.balancer_arn, &vpc.subnets)?;
-            require(is_reachable, "The subnets must be in the Availability Zones of the service's load balancer.")?;
+            require(
+                is_reachable,
+                Origin::Given(Premise::Zones),
+                "The subnets must be in the Availability Zones of the service's load balancer.",
+            )?;
         }
     }
     Ok(ecs::NetworkConfiguration { awsvpc_configuration: Some(vpc) })

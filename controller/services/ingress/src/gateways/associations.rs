@@ -1,6 +1,6 @@
 //! The associations of gateways with clusters. They decide which routes a service gets at its next deployment.
 
-use drydock_kit::Origin;
+use drydock_kit::Origin::{self, Aws, Gap};
 use drydock_kit::pages::{self, Token};
 use drydock_kit::{Apply, AwsError, ExceptionName, Query, Scope, State};
 use drydock_proto::ecs::{self, GatewayClusterAssociationStatus as Status};
@@ -42,7 +42,7 @@ pub(crate) fn pools(
     connector: &ecs::GatewayConnector,
 ) -> Result<Vec<Pool>, AwsError> {
     let access_types = connector.filters.as_ref().map_or(&[][..], |filters| &filters.access_types);
-    require(access_types.len() <= 2, "accessTypes can have at most 2 items.")?;
+    require(access_types.len() <= 2, Aws, "accessTypes can have at most 2 items.")?;
     let mut pools = Vec::new();
     for association in of_cluster(state, scope, cluster).iter().filter(|association| !association.is_ending) {
         let pool = find(state, scope, &association.gateway)?.pool();
@@ -55,7 +55,7 @@ pub(crate) fn pools(
 
 /// The association that a request means, whether or not it exists.
 fn named(apply: &Apply<'_>, gateway: &str, cluster: &str) -> Result<IngressAssociation, AwsError> {
-    require(!cluster.is_empty(), "cluster must be the name or the ARN of a cluster.")?;
+    require(!cluster.is_empty(), Aws, "cluster must be the name or the ARN of a cluster.")?;
     Ok(IngressAssociation {
         gateway: find(apply.state, apply.scope, gateway)?.name,
         cluster: Query::new(apply.state, apply.scope).cluster(Some(cluster))?.name.to_string(),
@@ -70,7 +70,11 @@ pub(crate) fn associate_gateway_with_cluster(
     let association = named(apply, request.gateway(), request.cluster())?;
     let mut others = of_cluster(apply.state, apply.scope, &association.cluster);
     others.retain(|other| other.gateway != association.gateway);
-    require(others.len() < GATEWAYS_MAX, format!("A cluster can be associated with at most {GATEWAYS_MAX} gateways."))?;
+    require(
+        others.len() < GATEWAYS_MAX,
+        Gap,
+        format!("A cluster can be associated with at most {GATEWAYS_MAX} gateways."),
+    )?;
     apply.put_document(apply.scope, &association.name(), &association);
     let ecs::GatewayClusterAssociationSummary { gateway_arn, cluster_arn, status } = association.summary(apply.scope);
     Ok(ecs::AssociateGatewayWithClusterResponse { gateway_arn, cluster_arn, status })

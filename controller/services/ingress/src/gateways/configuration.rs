@@ -1,6 +1,6 @@
 //! A gateway's `hostSharedAlb`: its defaults and its checks. Elastic Load Balancing checks the rest when it gets the settings.
 
-use drydock_kit::Origin::Aws;
+use drydock_kit::Origin::{Aws, Gap};
 use drydock_kit::{AwsError, Scope, State};
 use drydock_proto::ecs::{self, GatewayAlbProtocol, HostSharedAlbConfiguration};
 
@@ -31,7 +31,7 @@ pub(super) fn of_creation(
     options.max_alb_count.get_or_insert(DEFAULT_BALANCERS_MAX);
     options.http_desync.get_or_insert(ecs::GatewayAlbDesyncMitigationMode::Defensive.into());
     let is_https = options.port() == HTTPS_PORT && options.protocol() == GatewayAlbProtocol::Https;
-    require(is_https, "A gateway supports only the protocol HTTPS on port 443.")?;
+    require(is_https, Aws, "A gateway supports only the protocol HTTPS on port 443.")?;
     let placement = options.network_configuration.get_or_insert_default();
     placement.subnets = network::subnets_or_default(state, scope, &placement.subnets)?;
     check(state, &options)?;
@@ -58,32 +58,35 @@ pub(super) fn update(
     let has_room = asked
         .max_alb_count
         .is_none_or(|count_max| usize::try_from(count_max).is_ok_and(|count_max| count_max >= balancer_count));
-    require(has_room, format!("maxAlbCount cannot be less than the gateway's {balancer_count} load balancers."))
+    require(has_room, Aws, format!("maxAlbCount cannot be less than the gateway's {balancer_count} load balancers."))
 }
 
 fn check(state: &State, options: &HostSharedAlbConfiguration) -> Result<(), AwsError> {
-    require(options.max_alb_count() >= 1, "maxAlbCount must be at least 1.")?;
+    require(options.max_alb_count() >= 1, Aws, "maxAlbCount must be at least 1.")?;
     let groups = options.network_configuration.iter().filter_map(|placement| placement.inbound_security_group.clone());
     network::check_names(state, Vec::new(), groups.filter(|group| !group.is_empty()).collect())?;
     let acl = options.web_acl_arn();
     let is_acl = acl.starts_with("arn:") && acl.contains(":regional/webacl/") && acl.len() <= TEXT_BYTES_MAX;
-    require(acl.is_empty() || is_acl, "webACLArn must be the ARN of a regional web ACL.")?;
+    require(acl.is_empty() || is_acl, Aws, "webACLArn must be the ARN of a regional web ACL.")?;
     if let Some(destination) = options.access_logs.as_ref().and_then(|logs| logs.destination.as_ref()?.s3.as_ref()) {
-        require(!destination.bucket().is_empty(), "The destination of accessLogs must have a bucket.")?;
+        require(!destination.bucket().is_empty(), Aws, "The destination of accessLogs must have a bucket.")?;
         let length = destination.bucket().len().max(destination.prefix().len());
         require(
             length <= TEXT_BYTES_MAX,
+            Gap,
             format!("The bucket and the prefix of accessLogs can have at most {TEXT_BYTES_MAX} bytes."),
         )?;
     }
     if let Some(header) = options.test_traffic_rules.as_ref().and_then(|rules| rules.header.as_ref()) {
         require(
             (1..=HEADER_NAME_BYTES_MAX).contains(&header.name().len()),
+            Aws,
             format!("The test header's name must have 1 to {HEADER_NAME_BYTES_MAX} characters."),
         )?;
         let fit = header.values.iter().all(|value| (1..=HEADER_VALUE_CHARS_MAX).contains(&value.chars().count()));
         require(
             fit && (1..=HEADER_VALUES_MAX).contains(&header.values.len()),
+            Aws,
             format!(
                 "The test header must have 1 to {HEADER_VALUES_MAX} values of 1 to {HEADER_VALUE_CHARS_MAX} characters."
             ),

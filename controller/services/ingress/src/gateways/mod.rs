@@ -5,7 +5,7 @@ mod configuration;
 pub(crate) mod resources;
 pub(crate) mod updates;
 
-use drydock_kit::Origin::{self, Aws};
+use drydock_kit::Origin::{self, Aws, Gap};
 use drydock_kit::pages::{self, Token};
 use drydock_kit::{Apply, AwsError, ExceptionName, Query, Scope, State, Tagged, refused, timestamp};
 use drydock_model::{names, tags};
@@ -34,7 +34,7 @@ pub(crate) fn with_arn(state: &State, scope: &Scope, arn: &str) -> Option<Ingres
 
 /// The gateway with a name or an ARN.
 fn find(state: &State, scope: &Scope, identifier: &str) -> Result<IngressGateway, AwsError> {
-    require(!identifier.is_empty(), "gateway must be the name or the ARN of a gateway.")?;
+    require(!identifier.is_empty(), Aws, "gateway must be the name or the ARN of a gateway.")?;
     let gateway = with_arn(state, scope, identifier).or_else(|| state.document(scope, identifier));
     gateway.ok_or_else(|| {
         refused(
@@ -46,7 +46,7 @@ fn find(state: &State, scope: &Scope, identifier: &str) -> Result<IngressGateway
 }
 
 fn check_filter<T>(field: &str, values: &[T]) -> Result<(), AwsError> {
-    require(values.len() <= FILTER_VALUES_MAX, format!("{field} can have at most {FILTER_VALUES_MAX} items."))
+    require(values.len() <= FILTER_VALUES_MAX, Aws, format!("{field} can have at most {FILTER_VALUES_MAX} items."))
 }
 
 /// An empty filter admits every value.
@@ -108,8 +108,12 @@ pub(crate) fn create_gateway(
     {
         return Ok(creation_response(apply.scope, earlier));
     }
-    require(gateways.iter().all(|gateway| gateway.name != name), format!("A gateway named {name} already exists."))?;
-    require(gateways.len() < GATEWAYS_MAX, format!("A region can have at most {GATEWAYS_MAX} gateways."))?;
+    require(
+        gateways.iter().all(|gateway| gateway.name != name),
+        Aws,
+        format!("A gateway named {name} already exists."),
+    )?;
+    require(gateways.len() < GATEWAYS_MAX, Gap, format!("A region can have at most {GATEWAYS_MAX} gateways."))?;
     let gateway = IngressGateway {
         name: name.to_owned(),
         infrastructure_role_arn: request.infrastructure_role_arn().to_owned(),
@@ -142,6 +146,7 @@ pub(crate) fn delete_gateway(
     let IngressGateway { name, deletion_protection, .. } = find(apply.state, apply.scope, request.gateway())?;
     require(
         !deletion_protection,
+        Aws,
         format!("The gateway {name} cannot be deleted while its deletion protection is enabled."),
     )?;
     if let Some((_, association)) = apply.state.documents_by::<IngressAssociation>(apply.scope, &name).first() {

@@ -1,6 +1,6 @@
 //! The reads of gateways' routes and load balancers.
 
-use drydock_kit::Origin;
+use drydock_kit::Origin::{self, Aws};
 use drydock_kit::pages::{self, Token};
 use drydock_kit::{AwsError, ExceptionName, Query, Scope, State};
 use drydock_proto::ecs::{self, GatewayRouteStatus};
@@ -73,7 +73,7 @@ pub(crate) fn describe_gateway_route(
 ) -> Result<ecs::DescribeGatewayRouteResponse, AwsError> {
     let scope = query.scope;
     let wanted = request.gateway_route_arn();
-    require(wanted.contains(":gateway-route/"), "gatewayRouteArn must be the ARN of a gateway route.")?;
+    require(wanted.contains(":gateway-route/"), Aws, "gatewayRouteArn must be the ARN of a gateway route.")?;
     let missing = || {
         AwsError::new(
             Origin::missing(&wanted),

@@ -51,8 +51,8 @@ fn cluster_endpoint(request: &Value) -> Option<&str> {
     entries(request).find_map(|(_, destination)| destination["ClusterEndpoint"].as_str())
 }
 
-fn require(holds: bool, message: &str) -> Result<(), AwsError> {
-    if holds { Ok(()) } else { Err(refused(Aws, INVALID, message)) }
+fn require(holds: bool, origin: Origin, message: &str) -> Result<(), AwsError> {
+    if holds { Ok(()) } else { Err(refused(origin, INVALID, message)) }
 }
 
 /// The kind and the fields of a stored stream's destination.
@@ -109,6 +109,7 @@ fn source(query: &Query<'_>, stream_type: &str, request: &Members) -> Result<Val
     let kinesis = request.get("KinesisStreamSourceConfiguration");
     require(
         kinesis.is_some() == (stream_type == "KinesisStreamAsSource"),
+        Aws,
         "KinesisStreamSourceConfiguration is required for the type KinesisStreamAsSource, and applies to no other type.",
     )?;
     let Some(kinesis) = kinesis else {
@@ -120,11 +121,12 @@ fn source(query: &Query<'_>, stream_type: &str, request: &Members) -> Result<Val
     };
     require(
         !request.contains_key(ENCRYPTION_INPUT),
+        Aws,
         "Server-side encryption can't be enabled for a stream with a Kinesis source.",
     )?;
     let arn = template::text(request, "KinesisStreamSourceConfiguration.KinesisStreamARN");
     let exists = arn.split(':').nth(2) == Some("kinesis") && !shards::list(query.state, query.scope, arn).is_empty();
-    require(exists, &format!("The Kinesis stream {arn:.512} was not found."))?;
+    require(exists, Origin::missing(arn), &format!("The Kinesis stream {arn:.512} was not found."))?;
     let description = json!({ "KinesisStreamARN": arn, "RoleARN": kinesis["RoleARN"], "DeliveryStartTimestamp": template::seconds(query.now) });
     Ok(json!({ "KinesisStreamSourceDescription": description }))
 }
@@ -133,6 +135,7 @@ fn encryption(input: &Value) -> Result<Value, AwsError> {
     let needs_key = input["KeyType"] == "CUSTOMER_MANAGED_CMK";
     require(
         needs_key == input["KeyARN"].is_string(),
+        Aws,
         "KeyARN is required for CUSTOMER_MANAGED_CMK, and applies to no other KeyType.",
     )?;
     Ok(set(json!({ "Status": "ENABLED", "KeyType": input["KeyType"], "KeyARN": input["KeyARN"] })).into())
@@ -173,7 +176,7 @@ pub(super) fn advance_version(records: &Records<'_>, request: &mut Members) -> R
 pub(super) fn update(leader: &Leader<'_>, request: &mut Members) -> Result<(), AwsError> {
     let stream = current(&Records::new(&TABLE, leader.state, leader.scope), request)?;
     let id = text(request, "DestinationId");
-    require(id == DESTINATION_ID, &format!("Destination Id {id:.100} not found"))?;
+    require(id == DESTINATION_ID, Aws, &format!("Destination Id {id:.100} not found"))?;
     let (kind, changes) = requested(request, "DestinationUpdate")?;
     // As on AWS, an update is merged only into a destination of its own kind.
     let earlier = destination(&stream).filter(|(earlier_kind, _)| *earlier_kind == kind);
@@ -209,7 +212,11 @@ fn described(kind: &str, mut fields: Members) -> Result<Members, AwsError> {
     add_defaults(&mut fields, json!({ "ProcessingConfiguration": { "Enabled": false, "Processors": [] } }));
     for processor in items(&fields["ProcessingConfiguration"]["Processors"]) {
         let has_function = super::plan::parameter(processor, "LambdaArn").is_some();
-        require(processor["Type"] != "Lambda" || has_function, "LambdaArn is required when Lambda processor is used.")?;
+        require(
+            processor["Type"] != "Lambda" || has_function,
+            Aws,
+            "LambdaArn is required when Lambda processor is used.",
+        )?;
     }
     let mut description = set(json!({ "DestinationId": DESTINATION_ID }));
     match kind {
@@ -217,7 +224,7 @@ fn described(kind: &str, mut fields: Members) -> Result<Members, AwsError> {
             complete_bucket(&mut fields)?;
             add_defaults(&mut fields, json!({ "S3BackupMode": "Disabled" }));
             let lacks_backup = text(&fields, "S3BackupMode") == "Enabled" && !fields.contains_key(BACKUP);
-            require(!lacks_backup, "S3 backup destination configuration is required when enabling S3 backup.")?;
+            require(!lacks_backup, Aws, "S3 backup destination configuration is required when enabling S3 backup.")?;
             description.insert(BUCKET.to_owned(), some(&fields, &BUCKET_FIELDS).into());
         }
         OPENSEARCH | ELASTICSEARCH => complete_search(&mut fields)?,
@@ -275,9 +282,14 @@ fn complete_bucket(fields: &mut Members) -> Result<(), AwsError> {
     violations.finish(VALIDATION)?;
     require(
         !needs_large_buffer || template::number(fields, "BufferingHints.SizeInMBs") >= 64,
+        Aws,
         "BufferingHints.SizeInMBs must be at least 64 when dynamic partitioning or data format conversion is enabled.",
     )?;
-    require(prefixes::time_zone(text(fields, "CustomTimeZone")).is_some(), "CustomTimeZone isn't a known time zone.")?;
+    require(
+        prefixes::time_zone(text(fields, "CustomTimeZone")).is_some(),
+        Aws,
+        "CustomTimeZone isn't a known time zone.",
+    )?;
     prefixes::check(text(fields, "Prefix"), text(fields, "ErrorOutputPrefix"), is_partitioned)
         .map_err(|message| refused(Aws, INVALID, message))
 }
@@ -293,9 +305,14 @@ fn complete_search(fields: &mut Members) -> Result<(), AwsError> {
     }
     violations.finish(VALIDATION)?;
     let address = fields.get("ClusterEndpoint").and_then(Value::as_str);
-    require(address.is_some() != fields.contains_key("DomainARN"), "Specify either DomainARN or ClusterEndpoint.")?;
+    require(
+        address.is_some() != fields.contains_key("DomainARN"),
+        Aws,
+        "Specify either DomainARN or ClusterEndpoint.",
+    )?;
     require(
         address.is_none_or(super::plan::is_url),
+        Aws,
         "ClusterEndpoint must be a URL, such as https://search.example.com.",
     )
 }

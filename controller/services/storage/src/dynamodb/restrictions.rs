@@ -36,11 +36,11 @@ pub(crate) static UPDATE: Restriction = Restriction {
     ..OF_TABLE
 };
 
-fn require(holds: bool, problem: &str) -> Result<(), AwsError> {
+fn require(holds: bool, origin: Origin, problem: &str) -> Result<(), AwsError> {
     if holds {
         Ok(())
     } else {
-        Err(refused(Aws, INVALID, format!("One or more parameter values were invalid: {problem}")))
+        Err(refused(origin, INVALID, format!("One or more parameter values were invalid: {problem}")))
     }
 }
 
@@ -59,12 +59,13 @@ fn check_key(layout: &Layout, key: &[KeyElement]) -> Result<(), AwsError> {
     let names: BTreeSet<&str> = key.iter().map(|element| element.attribute_name.as_str()).collect();
     require(
         names.len() == key.len(),
+        Aws,
         "Both the Hash Key and the Range Key element in the KeySchema have the same name",
     )?;
     let missing: Vec<&str> = names.into_iter().filter(|name| layout.type_of(name).is_none()).collect();
     let problem =
         format!("Some index key attributes are not defined in AttributeDefinitions. Keys: [{}]", missing.join(", "));
-    require(missing.is_empty(), &problem)
+    require(missing.is_empty(), Aws, &problem)
 }
 
 fn check_index(layout: &Layout, index: &Index) -> Result<(), AwsError> {
@@ -72,31 +73,39 @@ fn check_index(layout: &Layout, index: &Index) -> Result<(), AwsError> {
     check_key(layout, &index.key_schema)?;
     let has_attributes = index.projection.get("NonKeyAttributes").is_some_and(|names| !items(names).is_empty());
     match index.projection.get("ProjectionType").and_then(Value::as_str) {
-        None => require(false, "Unknown ProjectionType: null"),
-        Some("INCLUDE") => require(has_attributes, "ProjectionType is INCLUDE, but NonKeyAttributes is not specified"),
-        Some(kind) => require(!has_attributes, &format!("ProjectionType is {kind}, but NonKeyAttributes is specified")),
+        None => require(false, Aws, "Unknown ProjectionType: null"),
+        Some("INCLUDE") => {
+            require(has_attributes, Aws, "ProjectionType is INCLUDE, but NonKeyAttributes is not specified")
+        }
+        Some(kind) => {
+            require(!has_attributes, Aws, &format!("ProjectionType is {kind}, but NonKeyAttributes is specified"))
+        }
     }
 }
 
 fn check_indexes(layout: &Layout) -> Result<(), AwsError> {
     let problem = format!("GlobalSecondaryIndex count exceeds the per-table limit of {GLOBAL_INDEXES_MAX}");
-    require(layout.global_secondary_indexes.len() <= GLOBAL_INDEXES_MAX, &problem)?;
+    require(layout.global_secondary_indexes.len() <= GLOBAL_INDEXES_MAX, Aws, &problem)?;
     let problem = format!("Number of LocalSecondaryIndexes exceeds per-table limit of {LOCAL_INDEXES_MAX}");
-    require(layout.local_secondary_indexes.len() <= LOCAL_INDEXES_MAX, &problem)?;
+    require(layout.local_secondary_indexes.len() <= LOCAL_INDEXES_MAX, Aws, &problem)?;
     let mut names = BTreeSet::new();
     for index in layout.indexes() {
         check_index(layout, index)?;
-        require(names.insert(&index.index_name), &format!("Duplicate index name: {}", index.index_name))?;
+        require(names.insert(&index.index_name), Aws, &format!("Duplicate index name: {}", index.index_name))?;
     }
     for Index { index_name, key_schema, .. } in &layout.local_secondary_indexes {
         let problem =
             "Table KeySchema does not have a range key, which is required when specifying a LocalSecondaryIndex";
-        require(layout.key_schema.len() == 2, problem)?;
-        require(key_schema.len() == 2, &format!("Index KeySchema does not have a range key for index: {index_name}"))?;
+        require(layout.key_schema.len() == 2, Aws, problem)?;
+        require(
+            key_schema.len() == 2,
+            Aws,
+            &format!("Index KeySchema does not have a range key for index: {index_name}"),
+        )?;
         let problem = format!(
             "Index KeySchema does not have the same leading hash key as table KeySchema for index: {index_name}"
         );
-        require(key_schema.first() == layout.key_schema.first(), &problem)?;
+        require(key_schema.first() == layout.key_schema.first(), Aws, &problem)?;
     }
     Ok(())
 }
@@ -108,13 +117,17 @@ fn check_billing(request: &Value) -> Result<(), AwsError> {
         if request["BillingMode"] == "PAY_PER_REQUEST" {
             let problem =
                 "Neither ReadCapacityUnits nor WriteCapacityUnits can be specified when BillingMode is PAY_PER_REQUEST";
-            require(!are_set.contains(&true), problem)?;
+            require(!are_set.contains(&true), Aws, problem)?;
         } else if let Some(index) = part["IndexName"].as_str() {
-            require(!are_set.contains(&false), &format!("ProvisionedThroughput must be specified for index: {index}"))?;
+            require(
+                !are_set.contains(&false),
+                Aws,
+                &format!("ProvisionedThroughput must be specified for index: {index}"),
+            )?;
         } else {
             let problem =
                 "ReadCapacityUnits and WriteCapacityUnits must both be specified when BillingMode is PROVISIONED";
-            require(!are_set.contains(&false), problem)?;
+            require(!are_set.contains(&false), Aws, problem)?;
         }
     }
     Ok(())
@@ -123,14 +136,14 @@ fn check_billing(request: &Value) -> Result<(), AwsError> {
 fn check_stream(request: &Value) -> Result<(), AwsError> {
     let stream = &request["StreamSpecification"];
     let is_complete = stream["StreamEnabled"] != true || stream["StreamViewType"].is_string();
-    require(is_complete, "StreamViewType is required when StreamEnabled is true")
+    require(is_complete, Aws, "StreamViewType is required when StreamEnabled is true")
 }
 
 fn judge_creation(_: &Query<'_>, request: &Value) -> Result<(), AwsError> {
     let Ok(layout) = Layout::deserialize(request) else { return Ok(()) };
     let Some(name) = request["TableName"].as_str() else { return Ok(()) };
     check_name("tableName", if name.starts_with("arn:") { table_name(name) } else { name })?;
-    require(layout.key_schema.len() <= 2, "KeySchema can have at most two elements")?;
+    require(layout.key_schema.len() <= 2, Aws, "KeySchema can have at most two elements")?;
     check_key(&layout, &layout.key_schema)?;
     if layout.key_schema.get(1).is_some_and(|second| second.key_type != "RANGE") {
         return Err(refused(Aws, INVALID, "Invalid KeySchema: The second KeySchemaElement is not a RANGE key type"));
@@ -139,7 +152,7 @@ fn judge_creation(_: &Query<'_>, request: &Value) -> Result<(), AwsError> {
     let used: BTreeSet<&str> = layout.key_attributes().collect();
     let problem =
         "Number of attributes in KeySchema does not exactly match number of attributes defined in AttributeDefinitions";
-    require(used.len() == layout.attribute_definitions.len(), problem)?;
+    require(used.len() == layout.attribute_definitions.len(), Aws, problem)?;
     check_billing(request)?;
     check_stream(request)
 }
@@ -173,7 +186,7 @@ fn judge_update(query: &Query<'_>, request: &Value) -> Result<(), AwsError> {
     let exists = |name: &str| table.layout.indexes().any(|index| index.index_name == name);
     for update in updates {
         if let Ok(index) = Index::deserialize(&update["Create"]) {
-            require(!exists(&index.index_name), "Attempting to create an index which already exists")?;
+            require(!exists(&index.index_name), Aws, "Attempting to create an index which already exists")?;
             check_index(&declared, &index)?;
         }
         let mut changed = ["Delete", "Update"].into_iter().filter_map(|verb| update[verb]["IndexName"].as_str());

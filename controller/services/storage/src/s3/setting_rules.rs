@@ -154,8 +154,8 @@ fn well_formed(is_valid: bool) -> Verdict {
     if is_valid { Ok(()) } else { Err(malformed()) }
 }
 
-fn require(holds: bool, exception: &'static str, message: &str) -> Verdict {
-    if holds { Ok(()) } else { Err(refused(Aws, exception, message)) }
+fn require(holds: bool, origin: Origin, exception: &'static str, message: &str) -> Verdict {
+    if holds { Ok(()) } else { Err(refused(origin, exception, message)) }
 }
 
 fn field_count(structure: &Value) -> Option<usize> {
@@ -164,7 +164,7 @@ fn field_count(structure: &Value) -> Option<usize> {
 
 pub(super) fn acceleration(request: &Value) -> Verdict {
     let message = "S3 Transfer Acceleration is not supported for buckets with periods (.) in their names";
-    require(!text(&request["Bucket"]).contains('.'), "InvalidRequest", message)
+    require(!text(&request["Bucket"]).contains('.'), Aws, "InvalidRequest", message)
 }
 
 fn cors(_: &Query<'_>, request: &Value) -> Verdict {
@@ -192,7 +192,7 @@ fn encryption(_: &Query<'_>, request: &Value) -> Verdict {
     let default = &rule["ApplyServerSideEncryptionByDefault"];
     let is_valid = default["SSEAlgorithm"] != "AES256" || text(&default["KMSMasterKeyID"]).is_empty();
     let message = "a KMSMasterKeyID is not applicable if the default sse algorithm is not aws:kms or aws:kms:dsse";
-    require(is_valid, "InvalidArgument", message)
+    require(is_valid, Aws, "InvalidArgument", message)
         .map_err(|error| error.with("ArgumentName", "ApplyServerSideEncryptionByDefault"))
 }
 
@@ -222,7 +222,7 @@ fn lifecycle(_: &Query<'_>, request: &Value) -> Verdict {
         }
         let tags = items(&rule["Filter"]["And"]["Tags"]);
         let keys: BTreeSet<_> = tags.iter().map(|tag| tag["Key"].as_str()).collect();
-        require(keys.len() == tags.len(), "InvalidRequest", "Duplicate Tag Keys are not allowed.")?;
+        require(keys.len() == tags.len(), Aws, "InvalidRequest", "Duplicate Tag Keys are not allowed.")?;
     }
     Ok(())
 }
@@ -234,7 +234,7 @@ fn lock(query: &Query<'_>, request: &Value) -> Verdict {
     let is_complete = retention["Mode"].is_string() && retention["Days"].is_null() != retention["Years"].is_null();
     well_formed(configuration["Rule"].is_null() || is_complete)?;
     let message = "Versioning must be 'Enabled' on the bucket to apply a Object Lock configuration";
-    require(is_versioned(query, &text(&request["Bucket"])), "InvalidBucketState", message)
+    require(is_versioned(query, &text(&request["Bucket"])), Aws, "InvalidBucketState", message)
 }
 
 fn logging(query: &Query<'_>, request: &Value) -> Verdict {
@@ -275,29 +275,41 @@ fn policy(query: &Query<'_>, request: &Value) -> Verdict {
     let is_blocked = document.is_public() && blocks(query, &text(&request["Bucket"]), "BlockPublicPolicy");
     let message =
         "Access Denied because public policies are blocked by the BlockPublicPolicy block public access setting.";
-    require(!is_blocked, "AccessDenied", message)
+    require(!is_blocked, Aws, "AccessDenied", message)
 }
 
 fn replication(query: &Query<'_>, request: &Value) -> Verdict {
     let message = "Versioning must be 'Enabled' on the bucket to apply a replication configuration";
-    require(is_versioned(query, &text(&request["Bucket"])), "InvalidRequest", message)?;
+    require(is_versioned(query, &text(&request["Bucket"])), Aws, "InvalidRequest", message)?;
     let destinations = items(&request["ReplicationConfiguration"]["Rules"]).iter().map(|rule| &rule["Destination"]);
     // Nothing is known about another account's bucket.
     for destination in
         destinations.filter(|destination| destination["Account"].as_str().is_none_or(|id| id == query.scope.account))
     {
-        let is_ready = text(&destination["Bucket"]).rsplit(':').next().is_some_and(|name| is_versioned(query, name));
-        require(is_ready, "InvalidRequest", "Destination bucket must have versioning enabled.")?;
+        let arn = text(&destination["Bucket"]);
+        let name = arn.rsplit_once(':').map_or(&*arn, |(_, name)| name);
+        require(
+            is_versioned(query, name),
+            Origin::Given(Premise::Resource(name.into())),
+            "InvalidRequest",
+            "Destination bucket must have versioning enabled.",
+        )?;
     }
     Ok(())
 }
 
 fn versioning(query: &Query<'_>, request: &Value) -> Verdict {
     let status = &request["VersioningConfiguration"]["Status"];
-    require(status.is_string(), "IllegalVersioningConfigurationException", "The Versioning element must be specified")?;
+    require(
+        status.is_string(),
+        Aws,
+        "IllegalVersioningConfigurationException",
+        "The Versioning element must be specified",
+    )?;
     let message = "An Object Lock configuration is present on this bucket, so the versioning state cannot be changed.";
     require(
         status == "Enabled" || !has(query, &text(&request["Bucket"]), &settings::LOCK),
+        Aws,
         "InvalidBucketState",
         message,
     )
@@ -324,9 +336,14 @@ fn website(_: &Query<'_>, request: &Value) -> Verdict {
     for rule in items(&website["RoutingRules"]) {
         let has_one_key =
             rule["Redirect"]["ReplaceKeyPrefixWith"].is_null() || rule["Redirect"]["ReplaceKeyWith"].is_null();
-        require(has_one_key, "InvalidRequest", "You can only define ReplaceKeyPrefix or ReplaceKey but not both.")?;
+        require(
+            has_one_key,
+            Aws,
+            "InvalidRequest",
+            "You can only define ReplaceKeyPrefix or ReplaceKey but not both.",
+        )?;
         let message = "Condition cannot be empty. To redirect all requests without a condition, the condition element shouldn't be present.";
-        require(field_count(&rule["Condition"]) != Some(0), "InvalidRequest", message)?;
+        require(field_count(&rule["Condition"]) != Some(0), Aws, "InvalidRequest", message)?;
     }
     Ok(())
 }
@@ -338,11 +355,12 @@ fn named_configuration(_: &Query<'_>, request: &Value) -> Verdict {
     };
     require(
         inventory["Id"] == request["Id"],
+        Aws,
         "IdMismatch",
         "Document ID does not match the specified configuration ID.",
     )?;
     let destination = text(&inventory["Destination"]["S3BucketDestination"]["Bucket"]);
-    require(destination.starts_with("arn:"), "InvalidS3DestinationBucket", "Invalid bucket ARN.")?;
+    require(destination.starts_with("arn:"), Aws, "InvalidS3DestinationBucket", "Invalid bucket ARN.")?;
     well_formed(
         items(&inventory["OptionalFields"]).iter().all(|field| INVENTORY_FIELDS.split(' ').any(|known| field == known)),
     )

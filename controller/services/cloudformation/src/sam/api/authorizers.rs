@@ -28,15 +28,16 @@ pub(super) fn requirement(auth: &Value, name: &str, has_iam: bool, route: Option
     if name == NONE && route.is_some() {
         require(
             is_set(&auth["DefaultAuthorizer"]),
+            Aws,
             "'NONE' is only a valid value when a DefaultAuthorizer on the API is specified.",
         )?;
     } else {
         let message = format!("Unable to set Authorizer [{name}] because it wasn't defined in the API's Authorizers.");
-        require(is_set(authorizer) || (name == IAM && has_iam), &message)?;
+        require(is_set(authorizer) || (name == IAM && has_iam), Aws, &message)?;
     }
     let own_scopes = route.and_then(|route| route.given["Auth"].get("AuthorizationScopes"));
     let scopes = own_scopes.filter(|_| is_set(authorizer)).unwrap_or(&authorizer["AuthorizationScopes"]);
-    require(scopes.is_array() || !is_set(scopes), "AuthorizationScopes must be a list.")?;
+    require(scopes.is_array() || !is_set(scopes), Aws, "AuthorizationScopes must be a list.")?;
     Ok(json!({ name: items(scopes) }))
 }
 
@@ -47,7 +48,7 @@ pub(super) fn for_rest(
     name: &str,
     given: &Value,
 ) -> Result<Value, Problem> {
-    require(given.is_object(), &format!("Property 'Auth.Authorizers.{name}' should be a map."))?;
+    require(given.is_object(), Aws, &format!("Property 'Auth.Authorizers.{name}' should be a map."))?;
     let identity = &given["Identity"];
     let sources = identity_sources(identity, "method.", "")?;
     let mut header = or_default(&identity["Header"], "Authorization");
@@ -65,7 +66,7 @@ pub(super) fn for_rest(
         let message = format!(
             "{name} Authorizer must specify Identity with at least one of Headers, QueryStrings, StageVariables, or Context."
         );
-        require(!sources.is_empty() || text(&identity["ReauthorizeEvery"]) == "0", &message)?;
+        require(!sources.is_empty() || text(&identity["ReauthorizeEvery"]) == "0", Aws, &message)?;
         authorizer["identitySource"] = json!((!sources.is_empty()).then(|| sources.join(", ")));
         header = "Unused".into();
     } else {
@@ -127,7 +128,7 @@ fn function_authorizer(expansion: &Expansion<'_>, kind: &str, given: &Value) -> 
 
 /// The two kinds of API have different prefixes for the parts of a request and for variables.
 fn identity_sources(identity: &Value, for_request: &str, for_variable: &str) -> Result<Vec<String>, Problem> {
-    require(identity.is_object() || !is_set(identity), "Property 'Identity' should be a map.")?;
+    require(identity.is_object() || !is_set(identity), Aws, "Property 'Identity' should be a map.")?;
     let places = [
         ("Headers", for_request, "request.header"),
         ("QueryStrings", for_request, "request.querystring"),
@@ -138,7 +139,7 @@ fn identity_sources(identity: &Value, for_request: &str, for_variable: &str) -> 
     for (property, prefix, place) in places {
         let Some(names) = if_set(&identity[property]) else { continue };
         let is_valid = names.is_array() && items(names).iter().all(Value::is_string);
-        require(is_valid, &format!("Property 'Identity.{property}' should be a list of strings."))?;
+        require(is_valid, Aws, &format!("Property 'Identity.{property}' should be a list of strings."))?;
         sources.extend(items(names).iter().map(|name| format!("{prefix}{place}.{}", text(name))));
     }
     Ok(sources)

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use drydock_kit::Origin::Aws;
 use drydock_kit::resources::entries;
 use serde_json::{Value, json};
 
@@ -25,7 +26,7 @@ pub(super) fn add_preflights(
         if given.is_string() || is_function(given) { json!({ "AllowOrigin": given }) } else { given.clone() };
     check_fields(&cors, "Cors", &["AllowCredentials AllowHeaders AllowMethods AllowOrigin MaxAge"])?;
     cors["AllowOrigin"] = or_default(&cors["AllowOrigin"], "'*'");
-    require(cors["AllowCredentials"] != true || cors["AllowOrigin"] != "'*'", WITH_CREDENTIALS)?;
+    require(cors["AllowCredentials"] != true || cors["AllowOrigin"] != "'*'", Aws, WITH_CREDENTIALS)?;
     // API Gateway treats `/a` and `/a/` as one resource.
     let mut seen = BTreeSet::new();
     for path in definition.paths().iter().filter(|path| seen.insert(path.trim_end_matches('/').to_owned())) {
@@ -83,7 +84,7 @@ pub(super) fn configure(definition: &mut Definition, given: &Value) -> Result<()
     }
     definition.require_for("CorsConfiguration")?;
     let mut cors = if *given == true || given == "true" { json!({ "AllowOrigins": ["*"] }) } else { given.clone() };
-    require(cors["AllowCredentials"] != true || cors["AllowOrigins"] != json!(["*"]), WITH_CREDENTIALS)?;
+    require(cors["AllowCredentials"] != true || cors["AllowOrigins"] != json!(["*"]), Aws, WITH_CREDENTIALS)?;
     rename_fields(&mut cors)?;
     for (name, value) in entries(&cors).filter(|(name, value)| is_set(value) || *name == "maxAge") {
         definition.set(&["x-amazon-apigateway-cors", name], value.clone())?;

@@ -65,7 +65,11 @@ impl Definition {
 
     /// Fails unless SAM can write this property into the definition.
     pub(super) fn require_for(&self, property: &str) -> Result<(), Problem> {
-        require(self.is_valid(), &format!("{property} works only with a valid OpenAPI definition in 'DefinitionBody'."))
+        require(
+            self.is_valid(),
+            Aws,
+            &format!("{property} works only with a valid OpenAPI definition in 'DefinitionBody'."),
+        )
     }
 
     pub(super) fn set(&mut self, path: &[&str], value: Value) -> Result<(), Problem> {
@@ -105,7 +109,7 @@ impl Definition {
         if !self.operations(route).is_empty() {
             let message =
                 format!("API method {} defined multiple times for path \"{}\".", route.given["Method"], route.path);
-            require(!self.is_generated, &message)?;
+            require(!self.is_generated, Aws, &message)?;
             if !overrides {
                 return Ok(());
             }

@@ -61,6 +61,7 @@ pub(super) fn add_for_http(
     }
     require(
         endpoint_type(&given)? == "REGIONAL",
+        Aws,
         "EndpointConfiguration for Custom Domains must be one of ['REGIONAL'].",
     )?;
     let passed = "CertificateArn OwnershipVerificationCertificateArn SecurityPolicy";
@@ -75,7 +76,7 @@ pub(super) fn add_for_http(
         let key = path.map(|path| path.trim_matches('/'));
         let mapping = json!({ "DomainName": reference(&id), "ApiId": reference(&api.id), "Stage": reference(stage_id), "ApiMappingKey": key });
         let letters = path.unwrap_or_default().replace(['/', '-', '_'], "");
-        require(letters == alphanumeric(&letters), "Invalid Basepath name provided.")?;
+        require(letters == alphanumeric(&letters), Aws, "Invalid Basepath name provided.")?;
         expansion.add(api, &format!("{}{letters}ApiMapping", api.id), "ApiGatewayV2::ApiMapping", mapping)?;
     }
     expansion.publish(api, "DomainName", &id);
@@ -90,7 +91,7 @@ fn trust_store(domain: &Value) -> Result<Option<Value>, Problem> {
 
 fn endpoint_type(given: &Value) -> Result<Value, Problem> {
     let is_complete = !given["DomainName"].is_null() && !given["CertificateArn"].is_null();
-    require(is_complete, "Custom Domains only works if both DomainName and CertificateArn are provided.")?;
+    require(is_complete, Aws, "Custom Domains only works if both DomainName and CertificateArn are provided.")?;
     Ok(or_default(&given["EndpointConfiguration"], "REGIONAL"))
 }
 

@@ -1,6 +1,6 @@
 //! `AWS::Serverless::HttpApi`: an HTTP API with its stage.
 
-use drydock_kit::Origin::Aws;
+use drydock_kit::Origin::{Aws, Gap};
 use drydock_kit::resources::entries;
 use serde_json::{Value, json};
 
@@ -74,7 +74,7 @@ fn define(expansion: &mut Expansion<'_>, api: &Source, routes: &[Route], tags: &
         definition.require_for(property)?;
         let current = &definition.body["info"][field];
         let message = format!("Unable to set {property} because it is already defined within 'DefinitionBody'.");
-        require(!is_set(current) || current["Ref"] == "AWS::StackName", &message)?;
+        require(!is_set(current) || current["Ref"] == "AWS::StackName", Aws, &message)?;
         definition.set(&["info", field], value.clone())?;
     }
     // API Gateway warns about a path without a slash.
@@ -89,7 +89,7 @@ fn define(expansion: &mut Expansion<'_>, api: &Source, routes: &[Route], tags: &
 
 /// The map with this `name` in a list, which is added if it is missing.
 fn named_entry<'a>(list: &'a mut Vec<Value>, name: &str) -> Result<&'a mut Value, Problem> {
-    require(list.len() < NAMED_ENTRIES_MAX, "The definition has too many tags or parameters.")?;
+    require(list.len() < NAMED_ENTRIES_MAX, Gap, "The definition has too many tags or parameters.")?;
     let index = list.iter().position(|entry| entry["name"] == name).unwrap_or(list.len());
     if index == list.len() {
         list.push(json!({ "name": name }));

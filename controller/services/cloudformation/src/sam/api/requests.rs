@@ -25,7 +25,7 @@ fn add_model(definition: &mut Definition, api: &Source, route: &Route) -> Result
     let given = &route.given["RequestModel"];
     let name = literal(given, "Model")?;
     let message = format!("Unable to set RequestModel [{name}] because it wasn't defined in the API's Models.");
-    require(is_set(&api.properties["Models"][name]), &message)?;
+    require(is_set(&api.properties["Models"][name]), Aws, &message)?;
     let name = name.to_lowercase();
     let is_version_3 = definition.is_version_3();
     for operation in definition.operations(route) {
@@ -51,6 +51,7 @@ fn add_validator(definition: &mut Definition, route: &Route) -> Result<(), Probl
     let are_flags = [body, parameters].iter().all(|flag| flag.is_boolean() || flag.is_null());
     require(
         are_flags,
+        Aws,
         "ValidateBody and ValidateParameters must be a boolean type, strings or intrinsics are not supported.",
     )?;
     let name = match (is_on(body), is_on(parameters)) {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use drydock_kit::Origin::Aws;
 use drydock_kit::resources::{entries, items, text};
 use serde_json::{Value, json};
 
@@ -23,7 +24,7 @@ pub(super) fn add(
     if !is_set(given) {
         return Ok(());
     }
-    require(given.is_object(), "Property 'ResourcePolicy' should be a map.")?;
+    require(given.is_object(), Aws, "Property 'ResourcePolicy' should be a map.")?;
     let rules = rules(given)?;
     expansion.spend(&definition.body[POLICY])?;
     let mut statements = one_or_many(&definition.body[POLICY]["Statement"]).to_vec();
@@ -78,6 +79,7 @@ fn rules(given: &Value) -> Result<Vec<Value>, Problem> {
         let ids = one_or_many(&given[format!("SourceVpc{list}")]);
         require(
             ids.iter().all(Value::is_string),
+            Aws,
             &format!("SourceVpc{list} must be a list of strings. Use IntrinsicVpc{list} instead."),
         )?;
         let mut keys = json!({});

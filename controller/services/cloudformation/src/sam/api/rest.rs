@@ -26,7 +26,7 @@ pub(in crate::sam) fn expand(expansion: &mut Expansion<'_>, source: &Source) -> 
         api.properties[name] = expansion.resolved(&source.properties[name])?;
     }
     let given = &api.properties;
-    require(given["StageName"] != "", "StageName cannot be empty.")?;
+    require(given["StageName"] != "", Aws, "StageName cannot be empty.")?;
     let routes = expansion.routes.remove(&api.id).unwrap_or_default();
     let definition = define(expansion, &api, &routes)?;
     let location = definition.location(expansion, &api)?;
@@ -93,7 +93,7 @@ fn define(expansion: &mut Expansion<'_>, api: &Source, routes: &[Route]) -> Resu
     }
     for (name, schema) in entries(&given["Models"]) {
         definition.require_for("Models")?;
-        require(is_set(&schema["type"]), "'Models' schema is missing 'type'.")?;
+        require(is_set(&schema["type"]), Aws, "'Models' schema is missing 'type'.")?;
         definition.set(&["definitions", &name.to_lowercase()], schema.clone())?;
     }
     definition.add_endpoint_switch(expansion, api)?;
@@ -127,7 +127,7 @@ fn add_gateway_responses(definition: &mut Definition, responses: &Value) -> Resu
             }
         }
         let status = if_set(&given["StatusCode"]).map(text);
-        require(status.iter().all(|code| code.parse::<u16>().is_ok()), "Property 'StatusCode' must be numeric")?;
+        require(status.iter().all(|code| code.parse::<u16>().is_ok()), Aws, "Property 'StatusCode' must be numeric")?;
         let templates = or_default(&given["ResponseTemplates"], json!({}));
         let response =
             compact(json!({ "responseParameters": parameters, "responseTemplates": templates, "statusCode": status }));

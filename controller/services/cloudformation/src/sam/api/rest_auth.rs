@@ -1,5 +1,6 @@
 //! The `Auth` of a REST API and of its events. Events go first, and the API's defaults then apply where they have left no mark.
 
+use drydock_kit::Origin::Aws;
 use drydock_kit::resources::{entries, items};
 use serde_json::{Value, json};
 
@@ -28,13 +29,14 @@ pub(super) fn protect_route(
     let has_setting = ["Authorizer", "ApiKeyRequired", "ResourcePolicy"].iter().any(|name| is_set(&own[name]));
     require(
         has_setting || !is_on(&own["OverrideApiAuth"]),
+        Aws,
         "Must define one of: Authorizer, ApiKeyRequired or ResourcePolicy when using the OverrideApiAuth property.",
     )?;
     let mut security = Vec::new();
     if is_set(&own["Authorizer"]) {
         security.push(requirement(auth, literal(own, "Authorizer")?, true, Some(route))?);
     } else {
-        require(!is_set(&own["AuthorizationScopes"]), "AuthorizationScopes works only when Authorizer is set")?;
+        require(!is_set(&own["AuthorizationScopes"]), Aws, "AuthorizationScopes works only when Authorizer is set")?;
     }
     if own["Authorizer"] == IAM {
         definition.set(&[SCHEMES, IAM], iam_scheme())?;
@@ -45,7 +47,7 @@ pub(super) fn protect_route(
     } else if is_off(&own["ApiKeyRequired"]) {
         let message =
             "Unable to set ApiKeyRequired [False] because the related API does not specify any ApiKeyRequired.";
-        require(is_set(&auth["ApiKeyRequired"]), message)?;
+        require(is_set(&auth["ApiKeyRequired"]), Aws, message)?;
         security.push(json!({ NO_API_KEY: [] }));
     }
     let is_generated = definition.is_generated || is_on(&api.properties["MergeDefinitions"]);

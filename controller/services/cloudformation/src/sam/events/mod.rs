@@ -42,7 +42,7 @@ pub(super) fn expand(
     role: &mut Role,
 ) -> Result<(), Problem> {
     let mut events: Vec<_> = entries(&source.properties["Events"]).collect();
-    require(events.len() <= EVENTS_MAX, &format!("A resource can have at most {EVENTS_MAX} events."))?;
+    require(events.len() <= EVENTS_MAX, Gap, &format!("A resource can have at most {EVENTS_MAX} events."))?;
     // The default route, which has no path, comes first: its permission covers the function's other routes.
     events.sort_by_cached_key(|(_, event)| text(&event["Properties"]["Path"]));
     for (name, entry) in events {
@@ -60,7 +60,7 @@ pub(super) fn blame(event: &str, mut problem: Problem) -> Problem {
 
 impl Event<'_> {
     fn expand(&self, expansion: &mut Expansion<'_>, role: &mut Role) -> Result<(), Problem> {
-        require(is_alphanumeric(&self.id), "Logical ids must be alphanumeric.")?;
+        require(is_alphanumeric(&self.id), Aws, "Logical ids must be alphanumeric.")?;
         match self.kind.as_str() {
             "Api" => routes::rest(expansion, self),
             "Schedule" => rules::schedule(expansion, self),

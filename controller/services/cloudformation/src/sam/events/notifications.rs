@@ -41,7 +41,7 @@ fn add_buffer(expansion: &mut Expansion<'_>, event: &Event<'_>, role: &mut Role)
         expansion.add(event.source, &id, "SQS::Queue", json!({ "FifoQueue": if_set(&is_fifo) }))?;
         queue = json!({ "QueueArn": attribute(&id, "Arn"), "QueueUrl": reference(&id) });
     }
-    require(is_set(&queue["QueueArn"]) && is_set(&queue["QueueUrl"]), "No QueueARN or QueueURL provided.")?;
+    require(is_set(&queue["QueueArn"]) && is_set(&queue["QueueUrl"]), Aws, "No QueueARN or QueueURL provided.")?;
     let policy_id = or_default(&queue["QueuePolicyLogicalId"], format!("{}QueuePolicy", event.id));
     let policy = queue_policy(&queue["QueueUrl"], &queue["QueueArn"], "*".into(), topic);
     expansion.add(event.source, &text(&policy_id), "SQS::QueuePolicy", policy)?;
@@ -56,7 +56,7 @@ fn add_buffer(expansion: &mut Expansion<'_>, event: &Event<'_>, role: &mut Role)
 
 pub(super) fn bucket(expansion: &mut Expansion<'_>, event: &Event<'_>) -> Result<(), Problem> {
     event.check(&["Bucket! Events! Filter{}"])?;
-    require(!event.given["Events"].is_object(), "Type of property 'Events' is invalid.")?;
+    require(!event.given["Events"].is_object(), Aws, "Type of property 'Events' is invalid.")?;
     let permission = event.permission_id();
     event.permit(
         expansion,
@@ -81,6 +81,7 @@ pub(super) fn bucket(expansion: &mut Expansion<'_>, event: &Event<'_>) -> Result
     for name in names {
         require(
             notifications.len() < NOTIFICATIONS_MAX,
+            Aws,
             &format!("A bucket can have at most {NOTIFICATIONS_MAX} notifications."),
         )?;
         let notification = copied(event.given, "Filter", json!({ "Event": name, "Function": event.target.arn }));
@@ -109,7 +110,7 @@ pub(super) fn user_pool(expansion: &mut Expansion<'_>, event: &Event<'_>) -> Res
     for trigger in one_or_many(&event.given["Trigger"]) {
         let name = trigger.as_str().ok_or_else(|| Problem::new(Aws, "Type of property 'Trigger' is invalid."))?;
         let function = slot(pool, &["Properties", "LambdaConfig", name])?;
-        require(function.is_null(), &format!("Cognito trigger {trigger} defined multiple times."))?;
+        require(function.is_null(), Aws, &format!("Cognito trigger {trigger} defined multiple times."))?;
         function.clone_from(&event.target.arn);
     }
     let id = format!("{}CognitoPermission", text(&event.target.name["Ref"]));

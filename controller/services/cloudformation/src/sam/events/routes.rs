@@ -1,6 +1,6 @@
 //! The events `Api` and `HttpApi`. Each gets its permission here, and leaves a [`Route`] for the API's definition.
 
-use drydock_kit::Origin::Gap;
+use drydock_kit::Origin::{Aws, Gap};
 use drydock_kit::resources::{entries, text};
 use serde_json::{Value, json};
 
@@ -89,7 +89,11 @@ fn api_id(expansion: &Expansion<'_>, event: &Event<'_>, property: &str) -> Resul
     // The event of an API that isn't serverless gets only its permission.
     let actual = expansion.original["Resources"][&id]["Type"].as_str();
     let is_valid = id == implicit || actual.is_some_and(|actual| actual == wanted || !actual.starts_with(TYPE_PREFIX));
-    require(is_valid, &format!("{property} must be a valid reference to an '{wanted}' resource in same template."))?;
+    require(
+        is_valid,
+        Aws,
+        &format!("{property} must be a valid reference to an '{wanted}' resource in same template."),
+    )?;
     Ok(id)
 }
 

@@ -69,10 +69,10 @@ fn dead_letters(
         return Ok(None);
     }
     if let Some(arn) = config.get("Arn") {
-        require(config["Type"].is_null(), "You can either define 'Arn' or 'Type' property of DeadLetterConfig.")?;
+        require(config["Type"].is_null(), Aws, "You can either define 'Arn' or 'Type' property of DeadLetterConfig.")?;
         return Ok(Some(json!({ "Arn": arn })));
     }
-    require(config["Type"] == "SQS", "DeadLetterConfig needs an 'Arn', or the 'Type' SQS.")?;
+    require(config["Type"] == "SQS", Aws, "DeadLetterConfig needs an 'Arn', or the 'Type' SQS.")?;
     let default_id = format!("{}Queue", event.id);
     let id = if config["QueueLogicalId"].is_null() { default_id.as_str() } else { literal(config, "QueueLogicalId")? };
     expansion.add(event.source, id, "SQS::Queue", json!({}))?;
@@ -90,7 +90,7 @@ pub(super) fn scheduler(expansion: &mut Expansion<'_>, event: &Event<'_>) -> Res
     event.check(&[COMMON, PASSED, "FlexibleTimeWindow{} Name OmitName PermissionsBoundary RoleArn"])?;
     let given = event.given;
     let is_named = !is_on(&given["OmitName"]);
-    require(is_named || !is_set(&given["Name"]), "Name cannot be set when OmitName is True")?;
+    require(is_named || !is_set(&given["Name"]), Aws, "Name cannot be set when OmitName is True")?;
     let queue = dead_letters(expansion, event, None)?;
     let mut target =
         copied(given, "Input RetryPolicy RoleArn", json!({ "Arn": event.target.arn, "DeadLetterConfig": queue }));
