@@ -19,6 +19,7 @@ use futures_util::{StreamExt as _, stream};
 
 use crate::error::AgentError;
 use crate::identity::DataDir;
+use crate::runtime::docker::complaints::Complaint;
 use crate::runtime::docker::ebs::LABEL_KEPT;
 use crate::runtime::docker::own_container::OwnContainer;
 use crate::runtime::docker::{
@@ -218,7 +219,7 @@ async fn remove_container(docker: &Docker, container: ContainerSummary) -> Resul
     match docker.remove_container(&id, Some(options)).await {
         // Docker is still carrying out the killed agent's request.
         Err(Error::DockerResponseServerError { status_code: 409, message })
-            if message.contains("already in progress") =>
+            if Complaint::RemovalUnderWay.is_in(&message) =>
         {
             let options = WaitContainerOptionsBuilder::default().condition("removed").build();
             docker.wait_container(&id, Some(options)).next().await;

@@ -1,6 +1,7 @@
 //! Reads and writes of the services that tables declare.
 
 use drydock_kit::proto::recorded::{Answer, ReadResourceRequest, WriteResourceRequest};
+use drydock_model::reasons::Misreading;
 use drydock_proto::Operation as _;
 use drydock_state::command::Call;
 use drydock_state::{Command, State};
@@ -39,13 +40,12 @@ pub(crate) fn checked(service: &str, operation: &str, request: &Value, path: &st
 
 /// Replaces serde's message about a value of the wrong type, which names Rust's types.
 fn in_plain_words(message: &str) -> String {
-    let expected_type = message.strip_prefix("invalid type: ").and_then(|rest| rest.rsplit_once(", expected "));
-    match expected_type.map(|(_, name)| name) {
-        Some("f32" | "f64") => "expected a number, without a unit or quotes".to_owned(),
-        Some("i32" | "i64") => "expected a whole number, without a unit or quotes".to_owned(),
-        Some("a boolean") => "expected true or false".to_owned(),
-        Some(name) => format!("expected {name}"),
-        None => message.to_owned(),
+    let Some(Misreading::WrongType { expected, .. }) = Misreading::of(message) else { return message.to_owned() };
+    match expected {
+        "f32" | "f64" => "expected a number, without a unit or quotes".to_owned(),
+        "i32" | "i64" => "expected a whole number, without a unit or quotes".to_owned(),
+        "a boolean" => "expected true or false".to_owned(),
+        name => format!("expected {name}"),
     }
 }
 

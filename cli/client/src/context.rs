@@ -105,7 +105,12 @@ impl Context {
         };
         match failures {
             [] => Ok(()),
-            [one] => Err(missing(one).unwrap_or_else(|| Failure::Partly(line(one)))),
+            [one] if one.reason() == "MISSING" => Err(missing(one).unwrap_or_else(|| Failure::Elsewhere {
+                failure: Box::new(Failure::Partly(line(one))),
+                hint: "the resource isn't in this cluster: `list` shows the existing ones; --cluster names another"
+                    .to_owned(),
+            })),
+            [one] => Err(Failure::Partly(line(one))),
             many => {
                 many.iter().for_each(|failure| self.screen.note(&format!("failure: {}", line(failure))));
                 Err(Failure::Partly(format!("{} of the things asked for failed", many.len())))

@@ -1,5 +1,6 @@
 //! How a command can fail: the text, the advice that goes with it, and the exit code that scripts may trust.
 
+use drydock_model::reasons::EcsRefusal;
 use serde::de::DeserializeOwned;
 use thiserror::Error;
 use tonic::Code;
@@ -261,9 +262,6 @@ impl Failure {
                  that still has its folder, and `drydock controller restore` creates one from a backup. If you were putting \
                  folders back, stop all controllers, and put all folders back again"
             }
-            Failure::Partly(text) if text.ends_with(": MISSING") => {
-                "the resource isn't in this cluster: `list` shows the existing ones; --cluster names another"
-            }
             Failure::Uncertain(_) => "check whether the request succeeded (with list or describe) before you retry",
             _ => return None,
         };
@@ -271,84 +269,54 @@ impl Failure {
     }
 }
 
-/// Advice by exception, the more special text first.
 fn advice(exception: &str, message: &str) -> Option<&'static str> {
-    /// Exception, a part of its text (empty: any), advice.
-    const TABLE: &[(&str, &str, &str)] = &[
-        (
-            "ClusterNotFoundException",
-            "",
-            "`drydock cluster list` shows the clusters; `drydock cluster create NAME` creates one",
-        ),
-        (
-            "ServiceNotFoundException",
-            "",
-            "`drydock service list` shows the services of the cluster; --cluster names another",
-        ),
-        ("ServiceNotActiveException", "", "the service was deleted; create it again with `drydock service create`"),
-        (
-            "ClusterContainsServicesException",
-            "",
-            "delete its services first: `drydock service list`, `drydock service delete NAME --force`",
-        ),
-        ("ClusterContainsTasksException", "", "stop its tasks first: `drydock task list`, `drydock task stop TASK`"),
-        (
-            "ClusterContainsContainerInstancesException",
-            "",
-            "deregister its instances first: `drydock container-instance deregister INSTANCE --force`",
-        ),
-        (
-            "ClientException",
-            "TaskDefinition is inactive",
-            "register it again: `drydock task-definition register -f FILE`",
-        ),
-        ("ClientException", "TaskDefinition not found", "`drydock task-definition list` shows them all"),
-        ("ClientException", "Unable to describe task definition", "`drydock task-definition list` shows them all"),
-        (
-            "InvalidParameterException",
-            "was not idempotent",
-            "a service of this name exists; change it with `drydock service update`",
-        ),
-        (
-            "InvalidParameterException",
-            "Found running tasks",
-            "drain it first (`drydock container-instance drain`), or give --force",
-        ),
-        ("InvalidParameterException", "scaled above 0", "scale it to 0 first, or delete it with --force"),
-        ("InvalidParameterException", "still Draining", "wait until it is INACTIVE: `drydock service describe NAME`"),
-        ("InvalidParameterException", "Name a container", "add --container NAME"),
-        (
-            "InvalidParameterException",
-            "Network Configuration must be provided",
-            "give --subnet with one of those that `drydock names show` lists",
-        ),
-        ("InvalidParameterException", "InvalidSubnetID.NotFound", "`drydock names show` lists the subnets"),
-        (
-            "InvalidParameterException",
-            "task was not found",
-            "`drydock task list` shows the tasks; stopped ones with --desired-status STOPPED",
-        ),
-        (
-            "InvalidParameterException",
-            "taskId length should be",
-            "no task has an id with this prefix: `drydock task list` shows the tasks; stopped ones with --desired-status STOPPED",
-        ),
-        (
-            "InvalidParameterException",
-            "instanceId length should be",
-            "no container instance has an id with this prefix: `drydock container-instance list` shows them",
-        ),
-        (
-            "InvalidParameterException",
-            "execute command was not enabled",
+    Some(match exception {
+        "ClusterNotFoundException" => {
+            "`drydock cluster list` shows the clusters; `drydock cluster create NAME` creates one"
+        }
+        "ServiceNotFoundException" => {
+            "`drydock service list` shows the services of the cluster; --cluster names another"
+        }
+        "ServiceNotActiveException" => "the service was deleted; create it again with `drydock service create`",
+        "ClusterContainsServicesException" => {
+            "delete its services first: `drydock service list`, `drydock service delete NAME --force`"
+        }
+        "ClusterContainsTasksException" => "stop its tasks first: `drydock task list`, `drydock task stop TASK`",
+        "ClusterContainsContainerInstancesException" => {
+            "deregister its instances first: `drydock container-instance deregister INSTANCE --force`"
+        }
+        "ThrottlingException" => "the control plane is busy; try again in a moment",
+        "ClientException" | "InvalidParameterException" => advice_for(EcsRefusal::of(message)?)?,
+        _ => return None,
+    })
+}
+
+const fn advice_for(refusal: EcsRefusal) -> Option<&'static str> {
+    Some(match refusal {
+        EcsRefusal::InactiveDefinition => "register it again: `drydock task-definition register -f FILE`",
+        EcsRefusal::NoDefinition => "`drydock task-definition list` shows them all",
+        EcsRefusal::ServiceExists => "a service of this name exists; change it with `drydock service update`",
+        EcsRefusal::InstanceInUse => "drain it first (`drydock container-instance drain`), or give --force",
+        EcsRefusal::NotScaledDown => "scale it to 0 first, or delete it with --force",
+        EcsRefusal::ServiceDraining => "wait until it is INACTIVE: `drydock service describe NAME`",
+        EcsRefusal::SeveralContainers => "add --container NAME",
+        EcsRefusal::NoNetworkConfiguration => "give --subnet with one of those that `drydock names show` lists",
+        EcsRefusal::NoSubnet => "`drydock names show` lists the subnets",
+        EcsRefusal::NoTask => "`drydock task list` shows the tasks; stopped ones with --desired-status STOPPED",
+        EcsRefusal::ShortTaskId => {
+            "no task has an id with this prefix: `drydock task list` shows the tasks; stopped ones with --desired-status STOPPED"
+        }
+        EcsRefusal::ShortInstanceId => {
+            "no container instance has an id with this prefix: `drydock container-instance list` shows them"
+        }
+        EcsRefusal::ExecDisabled => {
             "only new tasks can have exec enabled: for a service use `drydock service update SERVICE --enable-execute-command \
-             --force-new-deployment --wait`, otherwise `drydock task run --enable-execute-command`",
-        ),
-        ("InvalidParameterException", "No Container Instances", "add --launch-type FARGATE, or run `drydock agent`"),
-        ("ThrottlingException", "", "the control plane is busy; try again in a moment"),
-    ];
-    let fits = |(name, part, _): &&(&str, &str, &str)| *name == exception && message.contains(part);
-    TABLE.iter().find(fits).map(|(_, _, text)| *text)
+             --force-new-deployment --wait`, otherwise `drydock task run --enable-execute-command`"
+        }
+        EcsRefusal::NoInstances => "add --launch-type FARGATE, or run `drydock agent`",
+        // The loader explains a mistake in a task definition, because it knows the line.
+        _ => return None,
+    })
 }
 
 #[cfg(test)]
@@ -364,13 +332,19 @@ mod tests {
             (ecs("ClusterNotFoundException", "Cluster not found."), 1, Some("drydock cluster list")),
             (ecs("ClientException", "TaskDefinition not found."), 1, Some("task-definition list")),
             (ecs("ClientException", "Something else."), 1, None),
+            (ecs("InvalidParameterException", "Invalid tag 'Found running tasks'."), 1, None),
+            (ecs("InvalidParameterException", "Creation of task set was not idempotent."), 1, None),
             (
                 ecs("InvalidParameterException", "Network Configuration must be provided when …"),
                 1,
                 Some("drydock names show"),
             ),
             (ecs("InvalidParameterException", "taskId length should be one of [32,36]"), 1, Some("drydock task list")),
-            (ecs("InvalidParameterException", "(ErrorCode: InvalidSubnetID.NotFound)"), 1, Some("drydock names show")),
+            (
+                ecs("InvalidParameterException", "Error retrieving subnet information for [a]"),
+                1,
+                Some("drydock names show"),
+            ),
             (Failure::Missing { noun: "service".into(), name: "x".into() }, 1, Some("`drydock service list`")),
             (Failure::Usage("x".into()), 2, None),
             (unreachable(), 3, Some("drydock up")),

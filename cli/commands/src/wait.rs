@@ -37,9 +37,6 @@ pub(super) const OUTAGE_MIN: Duration = Duration::from_secs(1);
 /// Of a service with more tasks it isn't told which start and stop.
 const TASKS_NAMED_MAX: i32 = 10;
 
-/// What a deployment ended by that neither failed nor succeeded.
-const REPLACED: &str = " was replaced by ";
-
 /// What tasks are waited for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 pub enum TaskGoal {
@@ -49,11 +46,19 @@ pub enum TaskGoal {
     Stopped,
 }
 
+/// The end of a deployment that hasn't failed.
+enum End {
+    Done(Box<Service>),
+    Replaced(String),
+}
+
 /// Where a deployment stands.
 #[derive(Debug, PartialEq, Eq)]
 enum Stage {
     Done,
     Failed(String),
+    /// With the deployment that has taken its place.
+    Replaced(String),
     /// With what it waits for.
     Going(String),
 }
@@ -63,7 +68,7 @@ impl Stage {
         match self {
             Self::Going(what) => what,
             Self::Done => "done",
-            Self::Failed(_) => "failed",
+            Self::Failed(_) | Self::Replaced(_) => "failed",
         }
     }
 }
@@ -75,11 +80,11 @@ impl Stage {
 /// that long.
 pub async fn service(context: &Context, service: &Service, wait: Wait) -> Result<Service, Failure> {
     match ended(context, service, wait).await {
+        Ok(End::Done(service)) => Ok(*service),
         // What the next deployment waits for is no answer to why this one ended.
-        Err(Failure::Wait(text)) if !text.contains(REPLACED) => {
-            Err(Failure::Wait(with_cause(context, service, text).await))
-        }
-        ended => ended,
+        Ok(End::Replaced(text)) => Err(Failure::Wait(text)),
+        Err(Failure::Wait(text)) => Err(Failure::Wait(with_cause(context, service, text).await)),
+        Err(failure) => Err(failure),
     }
 }
 
@@ -137,7 +142,7 @@ fn is_news(wait: &control::Wait) -> bool {
     wait.kind() != WaitKind::Stage
 }
 
-async fn ended(context: &Context, service: &Service, wait: Wait) -> Result<Service, Failure> {
+async fn ended(context: &Context, service: &Service, wait: Wait) -> Result<End, Failure> {
     let (start, name) = (Instant::now(), service.service_name.clone().unwrap_or_default());
     let deadline = start + wait.timeout;
     let wanted = primary(service).and_then(|deployment| deployment.id.clone()).unwrap_or_default();
@@ -196,15 +201,16 @@ async fn ended(context: &Context, service: &Service, wait: Wait) -> Result<Servi
         live.remind_of(format!("service {name}: {waits}"));
         live.show(&news, block);
         match stage {
-            Stage::Done => return Ok(now),
-            Stage::Failed(_) if let Some(how) = rolled_back => {
+            Stage::Done => return Ok(End::Done(Box::new(now))),
+            Stage::Failed(_) | Stage::Replaced(_) if let Some(how) = rolled_back => {
                 return Err(Failure::Wait(format!("service {name}: deployment {wanted} {how}")));
             }
-            Stage::Failed(reason) => {
+            Stage::Failed(reason) => return Err(Failure::Wait(format!("service {name}: {reason}"))),
+            Stage::Replaced(other) => {
                 let definition = primary(service).map(|deployment| name_of(deployment.task_definition()));
                 let of = definition.filter(|name| !name.is_empty()).map(|name| format!(" ({name})"));
-                let reason = reason.replacen(REPLACED, &format!("{}{REPLACED}", of.unwrap_or_default()), 1);
-                return Err(Failure::Wait(format!("service {name}: {reason}")));
+                let of = of.unwrap_or_default();
+                return Ok(End::Replaced(format!("service {name}: deployment {wanted}{of} was replaced by {other}")));
             }
             Stage::Going(what) if is_late => {
                 let waited = wait.timeout.as_secs();
@@ -284,7 +290,7 @@ fn stage(service: &Service, wanted: &str) -> Stage {
         let definition = name_of(primary.task_definition()).to_owned();
         let other = primary.id.clone().unwrap_or_default();
         let other = if definition.is_empty() { other } else { format!("{other} of {definition}") };
-        return Stage::Failed(format!("deployment {wanted}{REPLACED}{other} ({})", reason(primary)));
+        return Stage::Replaced(format!("{other} ({})", reason(primary)));
     }
     let (desired, running) = (primary.desired_count.unwrap_or_default(), primary.running_count.unwrap_or_default());
     let all_desired = service.desired_count.unwrap_or_default();
@@ -519,10 +525,7 @@ mod tests {
                 vec![deployment("old", "PRIMARY", InProgress, 3, 3), deployment("new", "ACTIVE", Failed, 3, 0)],
                 Stage::Failed("deployment new FAILED: why".into()),
             ),
-            (
-                vec![deployment("other", "PRIMARY", InProgress, 3, 0)],
-                Stage::Failed("deployment new was replaced by other (why)".into()),
-            ),
+            (vec![deployment("other", "PRIMARY", InProgress, 3, 0)], Stage::Replaced("other (why)".into())),
             (vec![], going("a deployment")),
         ];
         for (deployments, expected) in table {

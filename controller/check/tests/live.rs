@@ -65,14 +65,14 @@ fn each_kind_of_failure_is_named_with_its_cause() {
     for (explanation, name, part) in [
         (unstarted("CannotPullContainerError: web:9 not found"), "image-pull-failed", "web:9"),
         (
-            unstarted("did not contain json key token: arn:aws:s:r:1:secret:db"),
+            unstarted("retrieved secret from Secrets Manager did not contain json key token: arn:aws:s:r:1:secret:db"),
             "missing-secret-key",
             "db has no JSON key token",
         ),
         (unstarted("unable to pull secrets: ParameterNotFound: Parameter /a not found."), "secret-unavailable", "/a"),
         (unstarted("failed to create Cloudwatch log stream"), "logging-failed", "logConfiguration"),
         (unstarted("in subnet 'subnet-1': InsufficientFreeAddressesInSubnet"), "no-free-address", "subnet-1"),
-        (unstarted("CannotStartContainerError: no such file"), "task-start-failed", "no such file"),
+        (unstarted("CannotStartContainerError: /run/secrets: no such file"), "task-start-failed", "no such file"),
         (of_target("Health checks failed with these codes: [404]"), "health-check-status", "404"),
         (of_target("Request timed out"), "target-unhealthy", "timed out"),
         (of_target(drydock_state::balancing::health::OTHER_ZONE), "target-unused", "Availability Zone"),

@@ -1,7 +1,19 @@
-//! Classifies the reasons of stopped tasks and the events of services.
+//! Classifies the texts that arrive without a type: from ECS's and CloudFormation's responses, from members of any release, and from serde.
 //!
-//! ECS has only texts for them, and a rehearsal also reads those of real accounts. This is the one place that knows their words. Each
-//! kind is recognized by how its text begins, so a name inside the text can't change the kind.
+//! This is the one place that knows their words. A kind is recognized by how the text or one of its clauses begins, or by a phrase of
+//! several words. Names have no blanks, so a name inside the text can't change the kind.
+
+mod health;
+mod misreading;
+mod refusal;
+mod stacks;
+mod start;
+
+pub use health::{TargetTrouble, lacks_program};
+pub use misreading::Misreading;
+pub use refusal::EcsRefusal;
+pub use stacks::{StackNotice, missing_stack};
+pub use start::{Barrier, Lack, StartStep};
 
 /// ECS's reason for [`StopReason::UnhealthyContainer`].
 pub const FAILED_CHECKS: &str = "Task failed container health checks";
@@ -51,50 +63,6 @@ impl<'a> StopReason<'a> {
     #[must_use]
     pub const fn is_unhealthy(self) -> bool {
         matches!(self, Self::UnhealthyContainer | Self::UnhealthyTarget)
-    }
-}
-
-/// What a task has lacked in order to start.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[allow(missing_docs, reason = "the fields are names")]
-pub enum Lack<'a> {
-    /// A parameter of the Parameter Store.
-    Parameter(&'a str),
-    /// A secret.
-    Secret(&'a str),
-    /// A key in the JSON of a secret.
-    SecretKey { secret: &'a str, key: &'a str },
-    /// The bucket of a file.
-    Bucket,
-    /// A container that another one depends on. `how` says what the container has failed to do.
-    Dependency { container: &'a str, how: &'a str },
-}
-
-impl<'a> Lack<'a> {
-    /// The cause in a `stoppedReason`, which lists the steps that led to the cause first.
-    #[must_use]
-    pub fn of(reason: &'a str) -> Option<Self> {
-        let after = |start: &str| reason.split_once(start).map(|(_, rest)| rest);
-        let secret_in = |arn: &'a str| arn.split([':', ' ']).nth(6);
-        let dependency = || {
-            let (container, rest) = after(": dependency ")?.split_once(" of container ")?;
-            Some(Self::Dependency { container, how: rest.split_once(' ')?.1 })
-        };
-        let parameter = || Some(Self::Parameter(after("ParameterNotFound: Parameter ")?.split_once(" not found")?.0));
-        let secret = || {
-            let (arn, _) =
-                after("failed to fetch secret ")?.split_once(" from secrets manager: ResourceNotFoundException")?;
-            secret_in(arn).map(Self::Secret)
-        };
-        let key = || {
-            let (key, arn) = after("did not contain json key ")?.split_once(": ")?;
-            Some(Self::SecretKey { secret: secret_in(arn)?, key })
-        };
-        dependency()
-            .or_else(parameter)
-            .or_else(secret)
-            .or_else(key)
-            .or_else(|| after("NoSuchBucket").map(|_| Self::Bucket))
     }
 }
 
@@ -158,7 +126,7 @@ impl ServiceEvent {
 
 #[cfg(test)]
 mod tests {
-    use super::{Lack, ServiceEvent, StopReason};
+    use super::{ServiceEvent, StopReason};
 
     #[test]
     fn a_reason_is_known_by_its_start() {
@@ -177,30 +145,6 @@ mod tests {
         ] {
             assert_eq!(StopReason::of(reason), kind);
             assert_eq!(kind.is_unhealthy(), reason.starts_with("Task failed"));
-        }
-    }
-
-    #[test]
-    fn a_failed_start_names_what_it_lacks() {
-        let arn = "arn:aws:secretsmanager:us-east-1:000000000000:secret:prod/db";
-        for (cause, lack) in [
-            ("ParameterNotFound: Parameter /shop/key not found.".to_owned(), Some(Lack::Parameter("/shop/key"))),
-            (
-                format!("failed to fetch secret {arn} from secrets manager: ResourceNotFoundException: no"),
-                Some(Lack::Secret("prod/db")),
-            ),
-            (format!("failed to fetch secret {arn} from secrets manager: AccessDeniedException: no"), None),
-            (
-                format!("it did not contain json key token: {arn} (web)"),
-                Some(Lack::SecretKey { secret: "prod/db", key: "token" }),
-            ),
-            ("NoSuchBucket: files".to_owned(), Some(Lack::Bucket)),
-            (
-                "dependency db of container app wasn't HEALTHY".to_owned(),
-                Some(Lack::Dependency { container: "db", how: "wasn't HEALTHY" }),
-            ),
-        ] {
-            assert_eq!(Lack::of(&format!("ResourceInitializationError: {cause}")), lack);
         }
     }
 

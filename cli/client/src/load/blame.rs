@@ -7,7 +7,7 @@ use serde::de::DeserializeOwned;
 use super::complaint::{Complaint, render};
 use super::deserialize;
 use super::lacking::Lacking;
-use super::tree::{Node, Value};
+use super::tree::{Member, Node, Position, Value};
 
 /// Values of a file that are tried; where it has more, no place is told.
 const VALUES_MAX: usize = 2_000;
@@ -50,8 +50,7 @@ impl Source {
         }
         let place =
             self.first_to_blame(&places, text, &refused).or_else(|| self.last_to_blame(&places, text, &refused));
-        let about_containers = text.contains("ontainer");
-        let place = place.or_else(|| about_containers.then(|| self.item_to_blame(&is_refused_so)).flatten());
+        let place = place.or_else(|| self.item_to_blame(&is_refused_so));
         let place = place.or_else(|| self.quoted(&places, text));
         // Where nothing is to blame no line is: what is pointed at is believed.
         let (path, at) = match place.and_then(|place| self.describe(&place)) {
@@ -159,6 +158,12 @@ impl Source {
         let Value::Object(members) = &self.root.value else { return None };
         let (at, list) = members.iter().enumerate().find(|(_, member)| member.name == "containerDefinitions")?;
         let Value::List(items) = &list.node.value else { return None };
+        // A refusal that remains with one faultless container isn't about the containers.
+        let mut replaced = self.root.clone();
+        at_mut(&mut replaced, &[at])?.value = Value::List(vec![harmless_container(list.at)]);
+        if is_refused_so(&replaced) {
+            return None;
+        }
         if items.is_empty() {
             return Some(vec![at]);
         }
@@ -196,6 +201,13 @@ impl Source {
         }
         Some((path, node))
     }
+}
+
+fn harmless_container(at: Position) -> Node {
+    let word = || Value::Text(HARMLESS.to_owned());
+    let fields = [("name", word()), ("image", word()), ("memory", Value::Integer(64))];
+    let members = fields.map(|(name, value)| Member { name: name.to_owned(), at, node: Node { at, value } });
+    Node { at, value: Value::Object(members.into()) }
 }
 
 /// The places of all values that hold no others, in the file's order.

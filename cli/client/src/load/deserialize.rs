@@ -5,6 +5,7 @@
 use std::cell::RefCell;
 use std::fmt;
 
+use drydock_model::reasons::Misreading;
 use drydock_words::nearest::nearest;
 use serde::de::value::StrDeserializer;
 use serde::de::{DeserializeOwned, DeserializeSeed, Deserializer, MapAccess, SeqAccess, Visitor};
@@ -120,7 +121,7 @@ impl<'p, 'de> Reader<'p, 'de> {
 
 /// The spelling that was likely meant, out of the message of a refused enum value (`drydock_proto::json`).
 fn spelling_hint(message: &str) -> Option<String> {
-    let (given, known) = message.strip_prefix("unknown value `")?.split_once("`, expected one of: ")?;
+    let Misreading::UnknownValue { given, known } = Misreading::of(message)? else { return None };
     nearest(given, known.split(", ")).map(|meant| format!("did you mean \"{meant}\"?"))
 }
 

@@ -1,13 +1,14 @@
 //! A member that ECS's rules ask for and a file lacks: no value of the file is wrong then, and the one that is pointed at is what
 //! asks for it. No IO.
 
+use drydock_model::reasons::EcsRefusal;
+
 use super::blame::Source;
 use super::tree::{Member, Node, Position, Value};
 
 /// A rule that asks for a member of the outermost object.
 struct Asked {
-    /// A part of its text.
-    text: &'static str,
+    refusal: EcsRefusal,
     /// The member.
     name: &'static str,
     /// What will do there.
@@ -16,18 +17,18 @@ struct Asked {
     by: &'static str,
 }
 
-const fn asked(text: &'static str, name: &'static str, value: &'static str, by: &'static str) -> Asked {
-    Asked { text, name, value, by }
+const fn asked(refusal: EcsRefusal, name: &'static str, value: &'static str, by: &'static str) -> Asked {
+    Asked { refusal, name, value, by }
 }
 
 const EXECUTION_ROLE: (&str, &str) = ("executionRoleArn", "ecsTaskExecutionRole");
 const RULES: [Asked; 6] = [
-    asked("also specify a value for 'executionRoleArn'", EXECUTION_ROLE.0, EXECUTION_ROLE.1, "secrets"),
-    asked("specify a value for executionRoleArn", EXECUTION_ROLE.0, EXECUTION_ROLE.1, "repositoryCredentials"),
-    asked("to have execution role ARN", EXECUTION_ROLE.0, EXECUTION_ROLE.1, ""),
-    asked("only supports network mode", "networkMode", "awsvpc", "requiresCompatibilities"),
-    asked("requires that 'cpu' be defined", "cpu", "\"256\"", "requiresCompatibilities"),
-    asked("requires that 'memory' be defined", "memory", "\"512\"", "requiresCompatibilities"),
+    asked(EcsRefusal::SecretsNeedRole, EXECUTION_ROLE.0, EXECUTION_ROLE.1, "secrets"),
+    asked(EcsRefusal::CredentialsNeedRole, EXECUTION_ROLE.0, EXECUTION_ROLE.1, "repositoryCredentials"),
+    asked(EcsRefusal::FargateNeedsRole, EXECUTION_ROLE.0, EXECUTION_ROLE.1, ""),
+    asked(EcsRefusal::FargateNeedsAwsvpc, "networkMode", "awsvpc", "requiresCompatibilities"),
+    asked(EcsRefusal::FargateNeedsCpu, "cpu", "\"256\"", "requiresCompatibilities"),
+    asked(EcsRefusal::FargateNeedsMemory, "memory", "\"512\"", "requiresCompatibilities"),
 ];
 
 /// What is to be written.
@@ -45,8 +46,9 @@ impl Source {
     /// The member of the outermost object that the text names, whose absence is what it is about.
     pub(super) fn lacking(&self, text: &str, refused: &impl Fn(&Node) -> Option<Option<String>>) -> Option<Lacking> {
         let Value::Object(members) = &self.root.value else { return None };
-        let lacks =
-            |asked: &&Asked| text.contains(asked.text) && members.iter().all(|member| member.name != asked.name);
+        let lacks = |asked: &&Asked| {
+            EcsRefusal::of(text) == Some(asked.refusal) && members.iter().all(|member| member.name != asked.name)
+        };
         let Asked { name, value, by, .. } = RULES.iter().find(lacks)?;
         let mut root = self.root.clone();
         let (at, text_of_it) = (root.at, Value::Text(value.trim_matches('"').to_owned()));
@@ -64,8 +66,8 @@ impl Source {
 
 /// A rule about a container on which another one depends.
 struct OfDependency {
-    /// A part of its text, which names neither of the two.
-    text: &'static str,
+    /// Its message names neither of the two.
+    refusal: EcsRefusal,
     /// The conditions that it is about.
     conditions: &'static [&'static str],
     /// The member that is missing or wrong.
@@ -76,13 +78,13 @@ struct OfDependency {
 
 const OF_DEPENDENCIES: [OfDependency; 2] = [
     OfDependency {
-        text: "HEALTHY condition must have health check configured",
+        refusal: EcsRefusal::DependencyWithoutCheck,
         conditions: &["HEALTHY"],
         name: "healthCheck",
         value: "healthCheck: { command: [CMD-SHELL, …] }",
     },
     OfDependency {
-        text: "SUCCESS or COMPLETE condition cannot be an essential container",
+        refusal: EcsRefusal::EssentialDependency,
         conditions: &["SUCCESS", "COMPLETE"],
         name: "essential",
         value: "essential: false",
@@ -92,7 +94,7 @@ const OF_DEPENDENCIES: [OfDependency; 2] = [
 impl Source {
     /// What a container lacks for which another one shall wait: there it is to be written, not where that one names it.
     pub(super) fn dependency_lacking(&self, text: &str) -> Option<Lacking> {
-        let rule = OF_DEPENDENCIES.iter().find(|rule| text.contains(rule.text))?;
+        let rule = OF_DEPENDENCIES.iter().find(|rule| EcsRefusal::of(text) == Some(rule.refusal))?;
         let containers = items(&self.root, "containerDefinitions");
         let is_meant = |wanted: &&Node| word(wanted, "condition").is_some_and(|one| rule.conditions.contains(&one));
         let wanted = containers.iter().flat_map(|container| items(container, "dependsOn")).filter(is_meant);

@@ -20,6 +20,7 @@ use drydock_client::output::Table;
 use drydock_client::output::reminder::Reminder;
 use drydock_client::{flags, tables};
 use drydock_kit::resources::{items, text};
+use drydock_model::reasons::missing_stack;
 use progress::{EventLines, Observer};
 use serde_json::{Value, json};
 use source::{Source, Wanted};
@@ -148,7 +149,7 @@ pub async fn call(context: &Context, kind: Kind, operation: &str, request: &Valu
 /// The description of a stack, if it exists.
 pub async fn find(context: &Context, name: &str) -> Result<Option<Value>, Failure> {
     match call(context, Kind::Read, "DescribeStacks", &json!({ "StackName": name })).await {
-        Err(Failure::Ecs { message, .. }) if message.ends_with("does not exist") => Ok(None),
+        Err(Failure::Ecs { message, .. }) if message == missing_stack(name) => Ok(None),
         found => Ok(Some(found?["Stacks"][0].take())),
     }
 }

@@ -11,6 +11,7 @@ use drydock_client::output::{Screen, Table};
 use drydock_client::tables;
 use drydock_kit::resources::{items, text};
 use drydock_kit::timestamp;
+use drydock_model::reasons::StackNotice;
 use serde_json::{Value, json};
 
 use super::{SERVICE, call, find};
@@ -36,7 +37,7 @@ pub(super) struct EventLines(pub(super) Screen);
 impl Observer for EventLines {
     fn event(&mut self, event: &Value) {
         let [time, status, name, kind, reason] = cells(event);
-        if reason != "Resource creation Initiated" {
+        if StackNotice::of(&reason) != Some(StackNotice::Initiated) {
             self.0.note(format!("{time}  {status:18}  {name} ({kind})  {reason}").trim_end());
         }
     }

@@ -14,6 +14,7 @@ use drydock_commands::stack::progress::{DEPLOYED, Observer};
 use drydock_commands::stack::source::{Wanted, wrong};
 use drydock_commands::stack::{changes, progress as events, source};
 use drydock_kit::resources::{items, text};
+use drydock_model::reasons::StackNotice;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -218,9 +219,10 @@ impl Observer for Watcher {
             self.progress.finish(&name);
             self.failing.remove(&name);
         }
-        let is_routine = reason.is_empty() || reason.starts_with("Resource ") || reason.starts_with("Requested update");
+        let is_notice = StackNotice::of(&reason).is_some();
+        let is_routine = reason.is_empty() || is_notice;
         let has_failing_tasks = is_pending && event["ResourceType"] == SERVICE_TYPE && !is_routine;
-        let has_failed = status.ends_with("_FAILED") && !reason.ends_with("cancelled");
+        let has_failed = status.ends_with("_FAILED") && !is_notice;
         let line = format!("  {name}: {reason}");
         if (has_failing_tasks || has_failed) && self.printed.insert(line.clone()) {
             self.screen.note(&line);

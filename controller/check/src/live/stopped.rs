@@ -1,9 +1,8 @@
 //! Tells from ECS's messages which kind of failure a task has, and which findings can be its cause.
 
-use drydock_model::reasons::{Lack, StopReason};
+use drydock_model::reasons::{Barrier, Lack, StartStep, StopReason, TargetTrouble, lacks_program};
 use drydock_proto::control::{Finding, TaskFailure, Verdict};
 use drydock_proto::ecs::{ContainerDefinition, HealthStatus, Task, TaskDefinition};
-use drydock_state::balancing::health::OTHER_ZONE;
 use drydock_words::failure::{failed_checks, to_blame};
 use drydock_words::short::sentence;
 
@@ -14,11 +13,6 @@ use super::rules::{
 use crate::{Rule, is_failure, network, permissions};
 
 const EXITED: &str = "Essential container in task exited";
-/// Parts of the messages about a call that IAM has denied.
-const DENIALS: [&str; 4] = ["AccessDenied", "not authorized", "unable to assume the", "access denied by server"];
-/// Parts of the messages about a connection that AWS couldn't open.
-const CONNECTION_ERRORS: [&str; 6] =
-    ["i/o timeout", "deadline exceeded", "connection issue", "no such host", "Client.Timeout", "EFS utils"];
 
 /// The findings that can explain a failure.
 #[derive(Debug, Clone, Copy)]
@@ -40,12 +34,10 @@ impl Causes {
 
     /// A message that reports a denial or a failed connection says more than the step at which it occurred.
     pub(super) fn refined_by(self, message: &str) -> Self {
-        if DENIALS.iter().any(|part| message.contains(part)) {
-            Self::Denial
-        } else if CONNECTION_ERRORS.iter().any(|part| message.contains(part)) {
-            Self::NoConnection
-        } else {
-            self
+        match Barrier::of(message) {
+            Some(Barrier::Denial) => Self::Denial,
+            Some(Barrier::NoConnection) => Self::NoConnection,
+            None => self,
         }
     }
 
@@ -57,7 +49,7 @@ impl Causes {
             Self::Named(names) => names.contains(&name),
             Self::Denial => is_among(permissions::RULES),
             Self::NoConnection => {
-                is_among(network::RULES) && CONNECTION_ERRORS.iter().any(|part| finding.symptom.contains(part))
+                is_among(network::RULES) && Barrier::of(&finding.symptom) == Some(Barrier::NoConnection)
             }
             Self::NoResponse => {
                 let is_blocked =
@@ -111,28 +103,33 @@ impl Diagnosis {
     /// `description` is what DescribeTargetHealth says of the target.
     pub(super) fn of_target(description: &str) -> Self {
         let symptom = "ECS keeps replacing the tasks: \"Task failed ELB health checks\".";
-        if description.contains(OTHER_ZONE) {
-            let fix = "Give the load balancer a subnet in every zone in which the service can run.";
-            Self::new(&TARGET_UNUSED, Causes::Named(&["zone-not-enabled"]), symptom, fix)
-        } else if description.contains("not configured to receive traffic") {
-            let fix = "Add a listener or a rule that forwards to the target group.";
-            Self::new(&TARGET_UNUSED, Causes::NONE, "The targets are unused, and get no requests.", fix)
-        } else if description.contains("with these codes") {
-            let fix =
-                "Set the target group's HealthCheckPath to a path that succeeds, or add the status to its Matcher.";
-            // A wrong path is the same mistake whatever else fails, but a server error can follow from a failed call.
-            let causes = if description.contains("[5") { Causes::Application } else { Causes::NONE };
-            Self::new(&HEALTH_CHECK_STATUS, causes, symptom, fix)
-        } else {
-            let fix = "Make the server respond on the health check's port. If it starts slowly, raise healthCheckGracePeriodSeconds.";
-            Self::new(&TARGET_UNHEALTHY, Causes::NoResponse, symptom, fix)
+        match TargetTrouble::of(description) {
+            TargetTrouble::OtherZone => {
+                let fix = "Give the load balancer a subnet in every zone in which the service can run.";
+                Self::new(&TARGET_UNUSED, Causes::Named(&["zone-not-enabled"]), symptom, fix)
+            }
+            TargetTrouble::Unused => {
+                let fix = "Add a listener or a rule that forwards to the target group.";
+                Self::new(&TARGET_UNUSED, Causes::NONE, "The targets are unused, and get no requests.", fix)
+            }
+            trouble @ (TargetTrouble::ServerError | TargetTrouble::WrongStatus) => {
+                let fix =
+                    "Set the target group's HealthCheckPath to a path that succeeds, or add the status to its Matcher.";
+                // A wrong path is the same mistake whatever else fails, but a server error can follow from a failed call.
+                let causes = if trouble == TargetTrouble::ServerError { Causes::Application } else { Causes::NONE };
+                Self::new(&HEALTH_CHECK_STATUS, causes, symptom, fix)
+            }
+            TargetTrouble::NoResponse => {
+                let fix = "Make the server respond on the health check's port. If it starts slowly, raise healthCheckGracePeriodSeconds.";
+                Self::new(&TARGET_UNHEALTHY, Causes::NoResponse, symptom, fix)
+            }
         }
     }
 
     /// `output` is what the health check has printed.
     pub(super) fn of_health_check(container: &str, output: &str) -> Self {
         let symptom = "The container is UNHEALTHY, and ECS replaces its task: \"Task failed container health checks\".";
-        if ["exited with 127", ": not found", "executable file not found"].iter().any(|part| output.contains(part)) {
+        if lacks_program(output) {
             let fix = format!(
                 "Add the health check's program to the image of container {container}, or use a program that the image has."
             );
@@ -178,34 +175,36 @@ impl Diagnosis {
     }
 
     fn of_start(reason: &str, container: Option<&ContainerDefinition>) -> Self {
-        let (rule, causes, fix): (&Rule, &[&str], String) = if matches!(Lack::of(reason), Some(Lack::SecretKey { .. }))
-        {
-            (&MISSING_SECRET_KEY, &[], "Add the key to the secret, or correct the key in valueFrom.".to_owned())
-        } else if reason.contains("InsufficientFreeAddressesInSubnet") {
-            (&NO_FREE_ADDRESS, &["subnet-too-small"], "Give the service more or larger subnets.".to_owned())
-        } else if matches!(StopReason::of(reason), StopReason::CannotPull(_)) {
-            let fix = "Push the image, or correct its name, tag or credentials in the task definition.";
-            (&IMAGE_PULL_FAILED, &["missing-image", "wrong-architecture"], fix.to_owned())
-        } else if ["log stream", "logger args", "logging driver"].iter().any(|part| reason.contains(part)) {
-            let group =
-                container.and_then(|container| container.log_configuration.as_ref()?.options.get("awslogs-group"));
-            let fix = match group {
-                Some(group) if reason.contains("does not exist") => format!("Create the log group {group}."),
-                _ => "Correct the container's logConfiguration.".to_owned(),
-            };
-            (&LOGGING_FAILED, &["missing-log-group"], fix)
-        } else if reason.contains("secret") || reason.contains("ParameterNotFound") {
-            (
+        let (rule, causes, fix): (&Rule, &[&str], String) = match (StartStep::of(reason), Lack::of(reason)) {
+            (_, Some(Lack::SecretKey { .. })) => {
+                (&MISSING_SECRET_KEY, &[], "Add the key to the secret, or correct the key in valueFrom.".to_owned())
+            }
+            (Some(StartStep::Address), _) => {
+                (&NO_FREE_ADDRESS, &["subnet-too-small"], "Give the service more or larger subnets.".to_owned())
+            }
+            (Some(StartStep::Image), _) => {
+                let fix = "Push the image, or correct its name, tag or credentials in the task definition.";
+                (&IMAGE_PULL_FAILED, &["missing-image", "wrong-architecture"], fix.to_owned())
+            }
+            (Some(StartStep::Logging), lack) => {
+                let group =
+                    container.and_then(|container| container.log_configuration.as_ref()?.options.get("awslogs-group"));
+                let fix = match group {
+                    Some(group) if lack == Some(Lack::LogGroup) => format!("Create the log group {group}."),
+                    _ => "Correct the container's logConfiguration.".to_owned(),
+                };
+                (&LOGGING_FAILED, &["missing-log-group"], fix)
+            }
+            (Some(StartStep::Secrets), _) => (
                 &SECRET_UNAVAILABLE,
                 &["missing-secret"],
                 "Create the secret or the parameter, or correct valueFrom.".to_owned(),
-            )
-        } else {
-            (
+            ),
+            (None, _) => (
                 &TASK_START_FAILED,
                 &["wrong-architecture"],
                 "Correct the setting that the message names, and deploy again.".to_owned(),
-            )
+            ),
         };
         let symptom = sentence(&format!("Tasks stop before they run: {reason}"));
         Self::new(rule, Causes::Named(causes).refined_by(reason), &symptom, fix)

@@ -62,7 +62,8 @@ impl Hooks for Pipelines {
 async fn read(host: &dyn Host, file: &FileRequest, max: u64) -> Result<String, ApiError> {
     let refuse = |problem: String| invalid(format!("The artifact s3://{}/{} {problem}", file.bucket, file.key));
     let object = json!({ "Bucket": file.bucket, "Key": file.key });
-    let (archive, _) = read_object(host, &object, zip::UNPACKED_BYTES_MAX, refuse).await?;
+    let (archive, _) =
+        read_object(host, &object, zip::UNPACKED_BYTES_MAX, |problem| refuse(problem.to_string())).await?;
     let path = file.path.clone();
     let unpacking = tokio::task::spawn_blocking(move || unpack(&archive, path.trim_start_matches("./"), max));
     unpacking.await.map_err(|error| ApiError::Unavailable(error.to_string()))?.map_err(refuse)

@@ -27,7 +27,7 @@ use crate::host::caller::Caller;
 use crate::host::errors::ApiError;
 use crate::limits::{FUNCTION_IMAGE_BYTES_MAX, FUNCTION_ZIP_BYTES_MAX};
 use crate::storage::images::Repository;
-use crate::storage::objects::read_object;
+use crate::storage::objects::{Unread, read_object};
 
 /// The modules with which the inline code of a template responds for a custom resource.
 const PYTHON_RESPONSE: (&str, &str) = ("cfnresponse.py", include_str!("cfnresponse.py"));
@@ -56,10 +56,10 @@ fn rule_for_code(request: &Request) -> Option<(&'static Restriction, &'static st
     Some((&MISSING_CODE, "lambda:CreateFunction", function.function_name().to_owned()))
 }
 
-/// `problem` is the end of a sentence about the object. AWS's words don't name the object, so a stack's event adds its location.
-fn unreadable(location: &str, problem: &str, is_for_stack: bool) -> AwsError {
-    let Some((code, message)) = problem.strip_prefix("can't be read: ").and_then(|error| error.split_once(": ")) else {
-        return invalid(Origin::missing(&location), format!("The code in {location} {problem}"));
+/// AWS's words don't name the object, so a stack's event adds its location.
+fn unreadable(location: &str, problem: &Unread, is_for_stack: bool) -> AwsError {
+    let Unread::Refused(AwsError { name: code, message, .. }) = problem else {
+        return invalid(Gap, format!("The code in {location} {problem}"));
     };
     let error = format!("Error occurred while GetObject. S3 Error Code: {code}. S3 Error Message: {message}");
     invalid(Origin::missing(&location), if is_for_stack { format!("{error} ({location})") } else { error })
@@ -112,7 +112,7 @@ pub(super) async fn store_code(
                 (object["Bucket"].as_str().unwrap_or_default(), object["Key"].as_str().unwrap_or_default());
             host.authorize(caller, &Permission::on("s3:GetObject", &format!("arn:aws:s3:::{bucket}/{key}")))?;
             let location = format!("s3://{bucket:.64}/{key:.1024}");
-            let refuse = |problem: String| unreadable(&location, &problem, may_lack).into();
+            let refuse = |problem| unreadable(&location, &problem, may_lack).into();
             match read_object(host, &object, zip::UNPACKED_BYTES_MAX, refuse).await {
                 Err(ApiError::Aws(AwsError { message, .. })) if may_lack => {
                     if let Some((rule, operation, resource)) = &rule {

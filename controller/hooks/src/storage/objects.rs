@@ -1,8 +1,10 @@
 //! Reads and writes objects of the cluster's own S3, such as an AppSpec, a template or a function's zip.
 
+use std::fmt;
+
 use bytes::Bytes;
 use drydock_kit::blobs::Blob;
-use drydock_kit::hex;
+use drydock_kit::{AwsError, hex};
 use drydock_requests::{Request, answer};
 use drydock_services::ALL;
 use drydock_storage::buckets::is_version_id;
@@ -16,6 +18,21 @@ use crate::host::errors::ApiError;
 
 /// A larger text is refused unread.
 const TEXT_BYTES_MAX: u64 = 1_024 * 1_024;
+
+/// Why an object wasn't read. Its text is the end of a sentence about the object.
+pub(crate) enum Unread {
+    Refused(AwsError),
+    TooLarge { max: u64 },
+}
+
+impl fmt::Display for Unread {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Refused(error) => write!(out, "can't be read: {error}"),
+            Self::TooLarge { max } => write!(out, "is too large: the limit is {} MiB.", max >> 20),
+        }
+    }
+}
 
 /// The request for an object that a template names. An id from AWS means the current version, because releases ignored these ids.
 pub(crate) fn object_request(bucket: &str, key: &str, version: Option<&str>) -> Value {
@@ -31,7 +48,7 @@ pub(crate) async fn read_text(
     request: &Value,
     refuse: impl Fn(String) -> ApiError,
 ) -> Result<(String, String), ApiError> {
-    let (bytes, etag) = read_object(host, request, TEXT_BYTES_MAX, &refuse).await?;
+    let (bytes, etag) = read_object(host, request, TEXT_BYTES_MAX, |problem| refuse(problem.to_string())).await?;
     Ok((String::from_utf8(bytes).map_err(|_| refuse("isn't in UTF-8.".to_owned()))?, etag))
 }
 
@@ -40,17 +57,17 @@ pub(crate) async fn read_object(
     host: &dyn Host,
     request: &Value,
     max: u64,
-    refuse: impl Fn(String) -> ApiError,
+    refuse: impl Fn(Unread) -> ApiError,
 ) -> Result<(Vec<u8>, String), ApiError> {
     let get = Request::by_name(&ALL, "s3", "GetObject", request)?;
     let version = host.read_strong().await?;
     let found = answer::read(&version.state, host.home(), version.state.now(), &get, None);
-    let found = found.map_err(|error| refuse(format!("can't be read: {error}")))?;
+    let found = found.map_err(|error| refuse(Unread::Refused(error)))?;
     let object: Value = found.to_json().ok().and_then(|json| serde_json::from_slice(&json).ok()).unwrap_or_default();
     let blobs: Vec<Blob> = serde_json::from_value(object["Blobs"].clone()).unwrap_or_default();
     let size: u64 = blobs.iter().map(|blob| blob.size).sum();
     if size > max {
-        return Err(refuse(format!("is too large: the limit is {} MiB.", max >> 20)));
+        return Err(refuse(Unread::TooLarge { max }));
     }
     let unread = |error: BlobError| ApiError::Unavailable(error.to_string());
     let bytes = host.load_blobs(&blobs).await.map_err(unread)?;

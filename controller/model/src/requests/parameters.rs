@@ -357,7 +357,7 @@ pub fn tagged(kind: ssm::ResourceTypeForTagging, id: Option<&String>) -> Result<
 #[must_use]
 pub fn no_resource(id: &str) -> AwsError {
     AwsError::new(
-        Origin::missing(id),
+        if id.is_empty() { Aws } else { Origin::missing(id) },
         ExceptionName::InvalidResourceId,
         "The resource ID is not valid. Verify that you entered the correct ID.",
     )

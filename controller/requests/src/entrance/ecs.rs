@@ -3,6 +3,7 @@
 
 use drydock_model::error::AwsError;
 use drydock_model::error::Origin::{Aws, Gap};
+use drydock_model::reasons::Misreading;
 use drydock_model::task_definition::effective_protocol;
 use serde_json::Value;
 
@@ -16,7 +17,7 @@ const DEPLOYMENT_STATUSES: &str = "IN_PROGRESS, CREATED, ROLLBACK_IN_PROGRESS, S
 
 /// The refusal of a value that an enum doesn't have, where ECS has words of its own for it.
 pub(super) fn refusal(operation: &str, error: &JsonError, body: &[u8]) -> Option<AwsError> {
-    if !error.inner().to_string().starts_with("unknown value `") {
+    if !matches!(Misreading::of(&error.inner().to_string()), Some(Misreading::UnknownValue { .. })) {
         return None;
     }
     let path = error.path().to_string();

@@ -2,6 +2,7 @@
 
 use drydock_kit::Origin::{Aws, Gap};
 use drydock_kit::{AwsError, ExceptionName, Misfit, refused};
+use drydock_model::reasons::Misreading;
 
 use super::serialization::wrong_type;
 use crate::JsonError;
@@ -54,11 +55,7 @@ impl Rejection {
 
     /// `text` is what serde says of the member at `path`.
     fn unlike(text: String, path: String, invalid: ExceptionName) -> Self {
-        if let Some((value, set)) =
-            text.strip_prefix("unknown value `").and_then(|rest| rest.split_once("`, expected one of: "))
-        {
-            // serde_json adds where it was.
-            let set = set.split(" at line ").next().unwrap_or(set);
+        if let Some(Misreading::UnknownValue { given: value, known: set }) = Misreading::of(&text) {
             if set == "memberOf" {
                 // The constraints of task definitions, for which ECS has words of its own.
                 return AwsError::client(Gap, format!("constraint.type '{value}' is not supported.")).into();

@@ -3,13 +3,12 @@
 //! The texts are those that services on AWS JSON answer with: `STRING_VALUE cannot be converted to Integer` is what people
 //! report of RegisterTaskDefinition. They don't say where; the member is in a header of the answer.
 
+use drydock_model::reasons::Misreading;
+
 /// AWS's text for a value of a wrong type at `path`; `None` where `found` isn't of that kind: no JSON, a member that comes
 /// twice, a bound of ours.
 pub(super) fn wrong_type(found: &str, path: &str) -> Option<String> {
-    let (_, rest) = found.split_once("invalid type: ").or_else(|| found.split_once("invalid value: "))?;
-    let (token, wanted) = rest.rsplit_once(", expected ")?;
-    // serde_json adds where it was.
-    let wanted = wanted.split(" at line ").next().unwrap_or(wanted);
+    let Misreading::WrongType { found: token, expected: wanted } = Misreading::of(found)? else { return None };
     let token = match token {
         "map" => return Some("Start of structure or map found where not expected".to_owned()),
         "sequence" => return Some("Start of list found where not expected".to_owned()),

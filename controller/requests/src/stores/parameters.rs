@@ -169,7 +169,10 @@ fn referenced_secret(
             let text = format!(
                 "An error occurred (ParameterNotFound) when referencing Secrets Manager: Secret {path} not found."
             );
-            return Err(AwsError::new(Origin::missing(&path), ExceptionName::ParameterNotFound, text));
+            // The AWS port drops this exception's text unless the text is a field too.
+            return Err(
+                AwsError::new(Origin::missing(&path), ExceptionName::ParameterNotFound, &text).with("message", text)
+            );
         }
         result => result?,
     };

@@ -10,6 +10,7 @@ use drydock_kit::table::rows::set;
 use drydock_kit::{AwsError, Query, Registry, SCHEMA_KEPT_DATA, Scope, State, refused};
 use drydock_kit::{Leader, Write};
 use drydock_model::arn::partition;
+use drydock_model::reasons::StackNotice;
 use drydock_policy::wildcard;
 use prost::Message as _;
 use serde_json::{Value, json};
@@ -34,12 +35,8 @@ const PROPOSAL: &str = "DrydockProposal";
 const BODY_BYTES_MAX: usize = 51_200;
 /// A proposal that is larger after compression is refused, because it must fit into an entry of the log.
 const PROPOSAL_BYTES_MAX: usize = 360 * 1_024;
-const NO_CHANGES: &str =
-    "The submitted information didn't contain changes. Submit different information to create a change set.";
 /// Stacks can be nested this deep, so a template that includes itself fails.
 pub(crate) const NESTING_MAX: usize = 5;
-/// CloudFormation has no exception for an update without changes, so its clients know the refusal by this exact message.
-pub(crate) const NO_UPDATES: &str = "No updates are to be performed.";
 
 /// The leader, with the keys of the stack's reader.
 pub(crate) struct Proposer<'a> {
@@ -257,10 +254,10 @@ impl Proposer<'_> {
                 && (&plan.outputs, &plan.summary) == (&earlier.outputs, &earlier.summary);
             match operation {
                 "UpdateStack" if is_equal && !updates_anyway(&stack, &plan, request) => {
-                    return Err(invalid(Aws, NO_UPDATES));
+                    return Err(invalid(Aws, StackNotice::NoUpdates.text()));
                 }
                 "UpdateStack" => {}
-                _ if is_equal => NO_CHANGES.clone_into(&mut proposal.failure),
+                _ if is_equal => StackNotice::NoChanges.text().clone_into(&mut proposal.failure),
                 _ => proposal.changes = Value::from(changes).to_string(),
             }
         }

@@ -6,6 +6,7 @@ use drydock_kit::Origin;
 use drydock_kit::resources::{items, text};
 use drydock_kit::table::write_by_name;
 use drydock_kit::{Apply, AwsError, ClockShift, Document, Keys, Millis, SCHEMA_KEPT_DATA, Scope, State};
+use drydock_model::reasons::missing_stack;
 use serde_json::{Value, json};
 
 use crate::proto::state::{
@@ -145,8 +146,7 @@ impl Stack {
     }
 
     pub(crate) fn named(state: &State, scope: &Scope, name: &str) -> Result<Self, AwsError> {
-        Self::find(state, scope, name)
-            .ok_or_else(|| invalid(Origin::missing(&name), format!("Stack with id {name} does not exist")))
+        Self::find(state, scope, name).ok_or_else(|| invalid(Origin::missing(&name), missing_stack(name)))
     }
 
     /// The stacks with a `name`, an `export` or an `import`.

@@ -140,10 +140,9 @@ impl Failure {
         }
     }
 
-    /// Without its text if it is this exception, and the text begins with `start`.
-    pub(super) fn without_text(self, exception: ExceptionName, start: &str) -> Self {
-        let is_meant = self.exception == exception.as_str() && self.message.starts_with(start);
-        if is_meant { Self { message: String::new(), ..self } } else { self }
+    /// Without its text if it is this exception. A field `message` stays.
+    pub(super) fn without_text(self, exception: ExceptionName) -> Self {
+        if self.exception == exception.as_str() { Self { message: String::new(), ..self } } else { self }
     }
 
     /// Repeats the text in a field, for services whose models spell that field in another way.

@@ -150,8 +150,8 @@ impl Service {
     /// A failure in its words.
     pub(super) fn words(&self, failure: Failure) -> Failure {
         let failure = if self.package == "secretsmanager" { failure.with_text_as("Message") } else { failure };
-        // Systems Manager has no text for a missing parameter, but has one for a missing secret.
-        failure.with_fault(self.fault).without_text(ExceptionName::ParameterNotFound, "Parameter ")
+        // Systems Manager has no text for a missing parameter.
+        failure.with_fault(self.fault).without_text(ExceptionName::ParameterNotFound)
     }
 }
 

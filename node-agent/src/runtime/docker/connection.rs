@@ -10,6 +10,7 @@ use hyper::header::HeaderValue;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
+use super::complaints::Complaint;
 use super::{PING_TIMEOUT, REQUEST_TIMEOUT};
 
 /// A login to a registry, as base64 of JSON.
@@ -82,7 +83,7 @@ pub(crate) fn is_podman(engine: &SystemInfo) -> bool {
 pub(crate) fn is_name_taken(error: &Error) -> bool {
     match error {
         Error::DockerResponseServerError { status_code: 409, .. } => true,
-        Error::DockerResponseServerError { status_code: 500, message } => message.contains("name is already in use"),
+        Error::DockerResponseServerError { status_code: 500, message } => Complaint::NameTaken.is_in(message),
         _ => false,
     }
 }

@@ -15,6 +15,7 @@ use drydock_proto::ecs::{CpuArchitecture, LaunchType, OsFamily};
 use futures_util::{Stream, StreamExt as _};
 use tokio::time::Instant;
 
+use super::complaints::Complaint;
 use super::{DockerRuntime, connection, ebs, ecr, error, failed, initialization, login, own_registry, pause};
 use crate::config::PullBehavior;
 
@@ -188,7 +189,7 @@ async fn pull(runtime: &DockerRuntime, spec: &ContainerSpec, answer: Duration) -
     if is_for_other_architecture(spec)? {
         match pull_platform(runtime, spec, Some(OWN_PLATFORM), answer).await {
             // The machine may be able to emulate the task's architecture.
-            Err(error) if ["no matching manifest", "platform"].iter().any(|text| error.message.contains(text)) => {}
+            Err(error) if Complaint::OtherPlatform.is_in(&error.message) => {}
             result => return result,
         }
     }
@@ -296,20 +297,7 @@ impl std::fmt::Display for Progress {
 
 /// A registry's refusal stays one; anything else may pass.
 fn classify(error: RuntimeError) -> RuntimeError {
-    const FINAL: [&str; 9] = [
-        "not found",
-        "manifest unknown",
-        "denied",
-        // containerd asks with HEAD, whose response has only a status.
-        "403 forbidden",
-        "unauthorized",
-        "no basic auth",
-        "invalid reference",
-        "no matching manifest",
-        "does not exist",
-    ];
-    let lower = error.message.to_lowercase();
-    let is_final = FINAL.iter().any(|text| lower.contains(text));
+    let is_final = Complaint::ImageUnavailable.is_in(&error.message);
     let kind = match error.kind {
         FailureKind::Failed | FailureKind::NotFound if is_final => FailureKind::Failed,
         FailureKind::Failed | FailureKind::NotFound => FailureKind::Transient,

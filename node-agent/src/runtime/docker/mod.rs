@@ -27,6 +27,7 @@ mod build_image;
 pub(crate) mod cache;
 pub(crate) mod cgroup;
 mod cgroup_lock;
+pub(crate) mod complaints;
 pub(crate) mod connection;
 pub mod context;
 mod cpu;
@@ -104,6 +105,7 @@ pub(crate) use public::LABEL_PUBLIC;
 use tokio::sync::mpsc;
 pub use vpc::{LABEL_VPC_CIDR, free_range};
 
+use self::complaints::Complaint;
 pub(crate) use self::failures::{error, failed, gone_is_fine, initialization};
 use self::gate::Gate;
 use crate::clock::Clock;
@@ -365,7 +367,7 @@ impl DockerRuntime {
     pub(crate) async fn start_known(&self, runtime_id: &str) -> Result<(), RuntimeError> {
         let started = self.docker.start_container(runtime_id, None).await.map_err(|error| self::error(&error));
         match started {
-            Err(error) if is_lost(&error.message, runtime_id) => {
+            Err(error) if Complaint::Lost(runtime_id).is_in(&error.message) => {
                 self.remove_known(runtime_id).await?;
                 Err(RuntimeError { kind: FailureKind::NotFound, message: LOST.to_owned() })
             }
@@ -590,11 +592,4 @@ impl ContainerRuntime for DockerRuntime {
     async fn exec(&self, runtime_id: &str, command: ExecCommand, io: ExecIo) -> Result<i32, RuntimeError> {
         exec::run(self, runtime_id, command, io).await
     }
-}
-
-/// What containerd says of a container that it has though Docker thinks otherwise.
-fn is_lost(message: &str, runtime_id: &str) -> bool {
-    // Docker's own words for the first of these name nobody.
-    message.ends_with("id already in use")
-        || message.contains(runtime_id) && (message.contains("already exists") || message.contains("file exists"))
 }

@@ -6,6 +6,7 @@ use bollard::models::ContainerCreateBody;
 use bollard::query_parameters::CreateContainerOptionsBuilder;
 use drydock_engine::RuntimeError;
 
+use super::complaints::Complaint;
 use super::{DockerRuntime, LABEL_FOLDER, LABEL_INSTANCE, LABEL_TASK, Made, binds, connection, error, failed};
 
 impl DockerRuntime {
@@ -31,7 +32,7 @@ impl DockerRuntime {
             // Each storage driver that can't bound a disk says so in its own words. What else is wrong shows again.
             body.host_config.get_or_insert_default().storage_opt = None;
             let boundless = self.docker.create_container(options, body).await;
-            let is_for_good = ["storage-opt", "quota"].iter().any(|text| message.contains(text));
+            let is_for_good = Complaint::DiskUnbounded.is_in(message);
             if boundless.is_ok() && is_for_good && !self.boundless.swap(true, Ordering::Relaxed) {
                 tracing::info!(message, "no container's disk is bounded");
             }

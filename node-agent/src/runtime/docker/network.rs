@@ -15,6 +15,7 @@ use drydock_engine::{
 };
 use drydock_proto::ecs::{ContainerDefinition, IpcMode, NetworkMode, PidMode};
 
+use super::complaints::Complaint;
 use super::{
     DockerRuntime, LABEL_CONTAINER, LABEL_INSTANCE, LABEL_TASK, LOST, Made, PAUSE, connection, create, error, failed,
     gate, gone_is_fine, pause, public, vpc,
@@ -100,8 +101,7 @@ async fn hold(
 }
 
 fn is_held(error: &RuntimeError) -> bool {
-    let message = error.message.to_ascii_lowercase();
-    ["address already in use", "is already allocated to container"].iter().any(|text| message.contains(text))
+    Complaint::AddressHeld.is_in(&error.message)
 }
 
 async fn is_used_by_another_vpc(
@@ -125,10 +125,9 @@ async fn runs(runtime: &DockerRuntime, id: &str) -> Result<bool, RuntimeError> {
 
 /// What failed may pass: the address is still held by a container that is about to go, or the network went with an agent.
 async fn not_started(runtime: &DockerRuntime, error: RuntimeError, id: Option<&str>) -> RuntimeError {
-    let message = error.message.to_ascii_lowercase();
     let is_passing = if is_held(&error) || error.message == LOST {
         true
-    } else if message.contains("network") && message.contains("not found") {
+    } else if Complaint::NetworkGone.is_in(&error.message) {
         // The container is bound to the one that is gone.
         vpc::forget(runtime).await;
         let options = RemoveContainerOptionsBuilder::default().force(true).build();
@@ -243,7 +242,7 @@ pub(crate) async fn release(runtime: &DockerRuntime, task_arn: &str) -> Result<(
         match runtime.remove_known(&id).await {
             // Podman keeps it as long as the others, which are kept for their logs. Its address is free once it has ended, and
             // it goes when the task is forgotten.
-            Err(cause) if cause.message.contains("has dependent containers") => {
+            Err(cause) if Complaint::HasDependents.is_in(&cause.message) => {
                 let options = StopContainerOptionsBuilder::default().t(0).build();
                 gone_is_fine(runtime.docker.stop_container(&id, Some(options)).await)?;
             }

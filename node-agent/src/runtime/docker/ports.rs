@@ -13,6 +13,7 @@ use bollard::query_parameters::{ListContainersOptionsBuilder, RemoveContainerOpt
 use drydock_engine::{ContainerSpec, DYNAMIC_PORTS, PortRange, RuntimeError};
 use drydock_proto::ecs::{ContainerDefinition, PortMapping, TransportProtocol};
 
+use super::complaints::Complaint;
 use super::{DockerRuntime, LABEL_HOST_PORTS, LABEL_PORT_RANGES, LABEL_TASK, connection, error, failed, forwards};
 use crate::config::DockerConfig;
 
@@ -199,7 +200,7 @@ async fn with_other_ports(
     runtime_id: &str,
     message: &str,
 ) -> Result<Option<String>, RuntimeError> {
-    if !["already allocated", "already in use"].iter().any(|text| message.contains(text)) {
+    if !Complaint::PortTaken.is_in(message) {
         return Ok(None);
     }
     let seen = connection::inspect(&runtime.docker, runtime_id, None).await.map_err(|cause| error(&cause))?;

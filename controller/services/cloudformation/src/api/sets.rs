@@ -7,6 +7,7 @@ use drydock_kit::table::template::seconds;
 use drydock_kit::table::{Answered, Members, Records, rows};
 use drydock_kit::{Apply, AwsError, Document, Next, Outcome, Query, Refusal, Scope, State, Timed, refused};
 use drydock_model::arn::{is_region_name, partition};
+use drydock_model::reasons::StackNotice;
 use serde_json::{Value, json};
 
 use super::{answer, check_name, field, page, some};
@@ -59,7 +60,7 @@ impl Timed for StackInstance {
         let failure = result
             .err()
             .map(|refusal| refusal.message.clone())
-            .filter(|why| !why.starts_with("No updates"))
+            .filter(|why| StackNotice::of(why) != Some(StackNotice::NoUpdates))
             .unwrap_or_default();
         apply.put_document(apply.scope, name, &Self { request: String::new(), failure, ..self });
     }

@@ -5,6 +5,7 @@ use std::cell::RefCell;
 use drydock_kit::Origin::{Aws, Gap};
 use drydock_kit::resources::{Purpose, Report, ResourceType, Run, Stop, entries, items};
 use drydock_kit::{Registry, SCHEMA_KEPT_DATA, refused};
+use drydock_model::reasons::StackNotice;
 use prost::Message as _;
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
@@ -172,8 +173,8 @@ impl Round<'_> {
         let found = adoption::find(&self.values(), planned, id, &properties)?;
         let found = found.ok_or_else(|| adoption::not_found(planned, id))?;
         let mut resource = StackResource { born: new.born, serial: new.serial, ..found };
-        self.announce(&mut resource, IMPORTING, "Resource import started.");
-        self.announce(&mut resource, IMPORTED, "Resource import completed.");
+        self.announce(&mut resource, IMPORTING, StackNotice::ImportStarted.text());
+        self.announce(&mut resource, IMPORTED, StackNotice::ImportCompleted.text());
         Ok(self.settle(resource, new))
     }
 
@@ -238,7 +239,7 @@ impl Round<'_> {
                     old.name
                 ));
             } else {
-                reason = "Requested update requires the creation of a new physical resource; hence creating one.";
+                reason = StackNotice::Replacing.text();
                 self.save(StackResource { is_retired: true, attributes: new.attributes.clone(), ..old });
             }
         }
@@ -434,13 +435,14 @@ impl Round<'_> {
         let (mut resource, status) =
             (StackResource { physical_id: report.id.clone(), values, ..before.clone() }, before.status.clone());
         if before.physical_id.is_empty() && !resource.physical_id.is_empty() {
-            self.announce(&mut resource, &status, "Resource creation Initiated");
+            self.announce(&mut resource, &status, StackNotice::Initiated.text());
         }
         let verb = status.split('_').next().unwrap_or_default();
         let outcome = match result {
             Err(Stop::Call(..) | Stop::Wait(_)) if cancel => {
-                let noun = if verb == "CREATE" { "creation" } else { "update" };
-                Some(Err(format!("Resource {noun} cancelled")))
+                let notice =
+                    if verb == "CREATE" { StackNotice::CreationCancelled } else { StackNotice::UpdateCancelled };
+                Some(Err(notice.text().to_owned()))
             }
             Err(Stop::Call(operation, request)) => self.ask(&mut resource, &operation, &request).err().map(Err),
             Err(Stop::Wait(why)) => {

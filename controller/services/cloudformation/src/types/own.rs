@@ -2,6 +2,7 @@
 
 use drydock_kit::Origin::Aws;
 use drydock_kit::resources::{ResourceType, Run, Step, Stop, entries, text};
+use drydock_model::reasons::StackNotice;
 use serde_json::{Value, json};
 
 use crate::proto::state::Stack;
@@ -68,7 +69,9 @@ fn put_stack(run: &Run<'_>) -> Step {
             return outputs(run);
         }
         match run.call("cloudformation:UpdateStack", request) {
-            Err(Stop::Failed(refusal)) if refusal.message == crate::prepare::NO_UPDATES => return outputs(run),
+            Err(Stop::Failed(refusal)) if StackNotice::of(&refusal.message) == Some(StackNotice::NoUpdates) => {
+                return outputs(run);
+            }
             result => result.map(drop)?,
         }
     }

@@ -6,6 +6,7 @@ use drydock_kit::Origin;
 use drydock_kit::resources::{items, read, text};
 use drydock_kit::table::Members;
 use drydock_kit::table::rows::{set, some};
+use drydock_model::reasons::StackNotice;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -60,7 +61,8 @@ pub(super) fn run(job: &Job<'_>) -> Progress<Success> {
 /// CloudFormation calls a change set without changes a failure, but a pipeline doesn't.
 fn is_empty(change_set: &Value) -> bool {
     let reason = text(&change_set["StatusReason"]);
-    change_set["Status"] == "FAILED" && (reason.contains("didn't contain changes") || reason.starts_with("No updates"))
+    change_set["Status"] == "FAILED"
+        && matches!(StackNotice::of(&reason), Some(StackNotice::NoChanges | StackNotice::NoUpdates))
 }
 
 impl<'a> Stack<'a> {
@@ -174,7 +176,9 @@ impl<'a> Stack<'a> {
 
     fn deploy(&self, operation: &str, request: &Value) -> Progress<Success> {
         match self.job.call(SERVICE, operation, request) {
-            Err(Stop::Refused(refusal)) if refusal.message.starts_with("No updates") => self.finish(None),
+            Err(Stop::Refused(refusal)) if StackNotice::of(&refusal.message) == Some(StackNotice::NoUpdates) => {
+                self.finish(None)
+            }
             response => self.finish(Some(&text(&response?["StackId"]))),
         }
     }
