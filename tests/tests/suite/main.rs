@@ -2,6 +2,7 @@
 //! sockets, and ends them. Most tests share the machine (`drydock_tests::stage`).
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::print_stdout, reason = "tests")]
 
+mod agreement;
 mod apis;
 mod auto_scaling;
 mod automation;

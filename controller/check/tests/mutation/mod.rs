@@ -1,6 +1,6 @@
 //! Makes one change at a time in correct stacks, and compares the findings with what AWS's documentation predicts.
 
-mod mutant;
+pub(crate) mod mutant;
 mod renaming;
 
 use drydock_check::is_failure;
@@ -9,31 +9,12 @@ use drydock_proto::control::{Finding, Verdict};
 use expect_test::expect_file;
 
 use crate::support::findings;
-use mutant::{Group, Label, Mutant};
+use mutant::{Group, Label, Mutant, STACKS, Stack, templates};
 
 /// The share of failing mutants that must be reported with the right resource.
 const REPORTED_PERCENT_MIN: usize = 95;
 /// The gate runs one mutant of this many, because all of them take about 40 processor seconds.
 const SAMPLE_STEP: usize = 6;
-
-struct Stack {
-    name: &'static str,
-    template: &'static str,
-    mutants: &'static str,
-}
-
-macro_rules! stacks {
-    ($($name:literal),*) => {
-        &[$(Stack {
-            name: $name,
-            template: include_str!(concat!("stacks/", $name, ".yaml")),
-            mutants: include_str!(concat!("mutants/", $name, ".yaml")),
-        }),*]
-    };
-}
-
-const STACKS: &[Stack] =
-    stacks!["public", "nat", "endpoints", "bridge", "isolated-instances", "files", "api", "jobs", "messages"];
 
 /// The lists have one entry for each mutant.
 #[derive(Default)]
@@ -101,19 +82,6 @@ fn summary(finding: &Finding) -> String {
     let resource = finding.resource.as_ref().unwrap();
     let name = if resource.logical_id.is_empty() { &resource.resource_type } else { &resource.logical_id };
     format!("{:?} {} on {name}", finding.verdict(), finding.name)
-}
-
-/// One mutant of every `step`, with its description.
-pub(crate) fn templates(step: usize) -> Vec<(String, serde_json::Value)> {
-    let mut templates = Vec::new();
-    for stack in STACKS {
-        let template = Template::parse(stack.template).unwrap().root;
-        let groups: Vec<Group> = serde_json::from_value(serde_saphyr::from_str(stack.mutants).unwrap()).unwrap();
-        for mutant in groups.iter().flat_map(|group| &group.mutants).step_by(step) {
-            templates.push((format!("{}: {}", stack.name, mutant.change), mutant.change.applied_to(&template)));
-        }
-    }
-    templates
 }
 
 fn run_mutants(step: usize) -> Score {

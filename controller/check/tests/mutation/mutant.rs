@@ -2,8 +2,41 @@
 
 use std::fmt;
 
+use drydock_cloudformation::Template;
 use serde::Deserialize;
 use serde_json::Value;
+
+pub(super) struct Stack {
+    pub(super) name: &'static str,
+    pub(super) template: &'static str,
+    pub(super) mutants: &'static str,
+}
+
+macro_rules! stacks {
+    ($($name:literal),*) => {
+        &[$(Stack {
+            name: $name,
+            template: include_str!(concat!("stacks/", $name, ".yaml")),
+            mutants: include_str!(concat!("mutants/", $name, ".yaml")),
+        }),*]
+    };
+}
+
+pub(super) const STACKS: &[Stack] =
+    stacks!["public", "nat", "endpoints", "bridge", "isolated-instances", "files", "api", "jobs", "messages"];
+
+/// One mutant of every `step`, with its description.
+pub(crate) fn templates(step: usize) -> Vec<(String, Value)> {
+    let mut templates = Vec::new();
+    for stack in STACKS {
+        let template = Template::parse(stack.template).unwrap().root;
+        let groups: Vec<Group> = serde_json::from_value(serde_saphyr::from_str(stack.mutants).unwrap()).unwrap();
+        for mutant in groups.iter().flat_map(|group| &group.mutants).step_by(step) {
+            templates.push((format!("{}: {}", stack.name, mutant.change), mutant.change.applied_to(&template)));
+        }
+    }
+    templates
+}
 
 #[derive(Deserialize)]
 pub(super) struct Group {

@@ -2,7 +2,6 @@
 //! `replay/record.py` recorded them. If a test here fails, a change to `apply` lacks its schema gate: never record a log again for that.
 
 use std::collections::BTreeSet;
-use std::io::Read as _;
 
 use drydock_kit::proto::recorded::WriteResourceRequest;
 use drydock_kit::{Handler, SCHEMA_KEPT_DATA, SCHEMA_STRICTER, table};
@@ -10,6 +9,8 @@ use drydock_services::ALL;
 use drydock_state::services::Services as _;
 use drydock_state::{Command, Outcome, State, codec};
 use prost::Message as _;
+
+use crate::generated::player::history::entries;
 
 /// The writes of schema 6 that have no successful entry of their own in the logs, each with the reason.
 const UNRECORDED: &[(&str, &str)] = &[
@@ -42,25 +43,6 @@ const UNRECORDED_IN_SCHEMA_7: &[(&str, &str)] = &[
     ("kms:ImportKeyMaterial", "record.py can't wrap key material"),
     ("rds:AdoptVolume", "it needs a database on Docker"),
 ];
-
-/// The index, the term and the payload of each entry of a log. Raft's own entries have no payload.
-pub(crate) fn entries(name: &str) -> Vec<(u64, u64, Vec<u8>)> {
-    let file = std::fs::File::open(format!("{}/tests/replay/{name}.log.gz", env!("CARGO_MANIFEST_DIR"))).unwrap();
-    let mut log = Vec::new();
-    flate2::read::GzDecoder::new(file).read_to_end(&mut log).unwrap();
-    let mut entries = Vec::new();
-    let mut rest = &log[..];
-    // Each entry is its index, its term, the length of its payload, and the payload.
-    while let Some((head, tail)) = rest.split_first_chunk::<20>() {
-        let number = |bytes: &[u8]| bytes.iter().rev().fold(0, |number, byte| number << 8 | u64::from(*byte));
-        let index = number(&head[..8]);
-        let term = number(&head[8..16]);
-        let payload;
-        (payload, rest) = tail.split_at(usize::try_from(number(&head[16..])).unwrap());
-        entries.push((index, term, payload.to_vec()));
-    }
-    entries
-}
 
 /// Replays a log, and returns the names of the commands that succeeded.
 fn replay(name: &str) -> BTreeSet<String> {

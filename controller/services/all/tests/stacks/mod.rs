@@ -18,16 +18,13 @@ mod tags;
 mod templates;
 mod transforms;
 
-use std::collections::BTreeSet;
-
 use drydock_cloudformation::FROM_FILE;
-use drydock_kit::Query;
 use drydock_leader::timers::Timers;
-use drydock_model::resources::Available;
-use drydock_model::status::{DesiredStatus, StopCode, TaskStatus};
-use drydock_state::{Command, Key, Outcome};
+use drydock_state::Outcome;
 use drydock_world::World;
 use serde_json::{Value, json};
+
+use crate::generated::player::cluster;
 
 pub(crate) struct Cloud {
     pub(crate) world: World,
@@ -41,13 +38,7 @@ fn list(value: &Value) -> &[Value] {
 
 impl Cloud {
     pub(crate) fn new() -> Self {
-        let mut world = crate::world();
-        world.cluster("default");
-        for zone in ["eu-west-1a", "eu-west-1b"] {
-            let capacity = Available { cpu: 4_096, memory_mib: 8_192, ..Available::default() };
-            world.join_with(zone, capacity, zone, &[drydock_model::ebs::CAPABILITY]);
-        }
-        Self { world, kills_leaders: false }
+        Self { world: cluster::with_two_instances(), kills_leaders: false }
     }
 
     fn ask(&mut self, operation: &str, request: Value) -> Result<Value, String> {
@@ -113,24 +104,7 @@ impl Cloud {
             world.state = world.reimported();
             assert_eq!(world.apply(command), Outcome::Stale);
         }
-        world.run_timers();
-        let dirty: BTreeSet<Key> = world.state.all_services().map(|service| Key::Service(service.key)).collect();
-        for command in drydock_reconcile::step(&world.state, &dirty, world.now, 1, 100).commands() {
-            world.apply(command);
-        }
-        for task in world.state.all_tasks().filter(|task| !task.is_stopped()).cloned().collect::<Vec<_>>() {
-            let is_broken = Query::new(&world.state, &world.scope).render_task(&task).containers[0].image() == "broken";
-            let stops = is_broken || task.desired_status == DesiredStatus::Stopped;
-            let mut report = world.report(task.key, if stops { TaskStatus::Stopped } else { TaskStatus::Running });
-            if is_broken {
-                (report.stop_code, report.stopped_reason) =
-                    (Some(StopCode::TaskFailedToStart), "CannotPullContainerError: no such image".to_owned());
-            }
-            if report.last_status != task.last_status {
-                world.apply(Command::ReportStatuses(vec![report]));
-            }
-        }
-        world.now += 10_000;
+        cluster::tick(world);
     }
 
     /// `RESOURCE STATUS REASON` of each event, the oldest first.

@@ -1,0 +1,106 @@
+//! The templates on which a check and a stack are compared.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use drydock_cloudformation::{Template, dry};
+
+/// A template with one mistake for each way in which a stack can be refused.
+const REFUSED: [(&str, &str); 5] = [
+    ("by the parser", "Resources: { Queue: [ }"),
+    ("by the compiler", "Resources:\n  Queue: { Type: AWS::SQS::Queue }\n  Topic: { Type: AWS::SNS::Topic, DependsOn: Absent }"),
+    ("by a service", "Resources:\n  Archive: { Type: AWS::SQS::Queue }\n  Bucket: { Type: AWS::S3::Bucket, Properties: { BucketName: My_Bucket } }"),
+    (
+        "by a restriction",
+        "Resources:
+  Database:
+    Type: AWS::RDS::DBInstance
+    Properties: { Engine: postgres, DBInstanceClass: db.t3.micro, AllocatedStorage: 20, MasterUsername: app, MasterUserPassword: short }",
+    ),
+    (
+        "by a race",
+        "Resources:
+  Scalable:
+    Type: AWS::ApplicationAutoScaling::ScalableTarget
+    Properties: { ServiceNamespace: dynamodb, ResourceId: table/orders, ScalableDimension: 'dynamodb:table:ReadCapacityUnits', MinCapacity: 1, MaxCapacity: 2 }
+  Tracking:
+    Type: AWS::ApplicationAutoScaling::ScalingPolicy
+    Properties:
+      { ServiceNamespace: dynamodb, ResourceId: table/orders, ScalableDimension: 'dynamodb:table:ReadCapacityUnits', PolicyName: reads, PolicyType: TargetTrackingScaling }",
+    ),
+];
+
+pub(super) struct Sample {
+    pub(super) name: String,
+    pub(super) template: String,
+    /// The template's own file, next to the files that it names.
+    pub(super) file: Option<PathBuf>,
+}
+
+impl Sample {
+    /// A value for each parameter that needs one. Most of them name an image.
+    pub(super) fn parameters(&self) -> BTreeMap<String, String> {
+        let parsed = Template::parse_without_macros(&self.template);
+        let open = parsed.iter().flat_map(|template| dry::open_parameters(template, &BTreeMap::new()));
+        open.map(|name| (name, "busybox".to_owned())).collect()
+    }
+}
+
+pub(super) fn refused() -> Vec<Sample> {
+    REFUSED.map(|(name, template)| Sample { name: name.to_owned(), template: template.to_owned(), file: None }).into()
+}
+
+/// One mutant of every `step`.
+pub(super) fn mutants(step: usize) -> Vec<Sample> {
+    let sample = |(name, template)| Sample { name, template: format!("{template:#}"), file: None };
+    super::mutant::templates(step).into_iter().map(sample).collect()
+}
+
+/// The templates in the folder `shared`.
+pub(super) fn shared() -> Vec<Sample> {
+    let stacks = PathBuf::from(std::env::var("DRYDOCK_TEST_STACKS").unwrap());
+    below(stacks.parent().unwrap())
+}
+
+/// The templates below a folder. A patch stands for the file `stack.yaml` above its own folder, with that patch applied.
+pub(super) fn below(folder: &Path) -> Vec<Sample> {
+    let mut paths = Vec::new();
+    files(folder, &mut paths);
+    paths.sort();
+    let read = |path: PathBuf| {
+        let name = path.strip_prefix(folder).unwrap().display().to_string();
+        match path.extension()?.to_str()? {
+            "yaml" | "yml" | "json" | "template" => {
+                let template = String::from_utf8_lossy(&std::fs::read(&path).unwrap()).into_owned();
+                Some(Sample { name, template, file: Some(path) })
+            }
+            "patch" => Some(Sample { name, template: patched(&path)?, file: None }),
+            _ => None,
+        }
+    };
+    let is_template = |sample: &Sample| sample.template.contains("Resources") && sample.template.contains("AWS::");
+    paths.into_iter().filter_map(read).filter(is_template).collect()
+}
+
+fn patched(patch: &Path) -> Option<String> {
+    let original = Some(patch.parent()?.with_file_name("stack.yaml")).filter(|original| original.exists())?;
+    let output = Command::new("patch")
+        .args(["--silent", "--reject-file=-", "--output=-"])
+        .arg(original)
+        .arg(patch)
+        .output()
+        .unwrap();
+    assert!(output.status.success(), "{} doesn't apply", patch.display());
+    Some(String::from_utf8(output.stdout).unwrap())
+}
+
+fn files(folder: &Path, found: &mut Vec<PathBuf>) {
+    for entry in folder.read_dir().unwrap().map(Result::unwrap) {
+        match entry.file_type().unwrap().is_dir() {
+            true if entry.file_name() == "target" || entry.file_name().to_string_lossy().starts_with('.') => {}
+            true => files(&entry.path(), found),
+            false => found.push(entry.path()),
+        }
+    }
+}
