@@ -9,6 +9,7 @@ use crate::proto::lambda::{
     AliasConfiguration, CreateAliasRequest, DeleteAliasRequest, DeleteAliasResponse, GetAliasRequest,
     ListAliasesRequest, ListAliasesResponse, UpdateAliasRequest,
 };
+use crate::wording::without_fields;
 use crate::{check_revision, conflict, invalid, not_found, versions, violation};
 
 impl AliasConfiguration {
@@ -54,7 +55,10 @@ fn store(apply: &mut Apply<'_>, name: Name<'_>, mut alias: AliasConfiguration) -
     }
     match alias.second() {
         Some(_) if alias.uses(LATEST) => {
-            return Err(invalid(Aws, "$LATEST is not supported for an alias pointing to more than 1 version"));
+            return Err(without_fields(invalid(
+                Aws,
+                "$LATEST is not supported for an alias pointing to more than 1 version",
+            )));
         }
         Some((second, _)) if second == alias.function_version() => {
             return Err(invalid(

@@ -13,6 +13,7 @@ use crate::proto::lambda::{
     ProvisionedConcurrencyConfigListItem as Config, ProvisionedConcurrencyStatusEnum as Status,
     PutProvisionedConcurrencyConfigRequest, PutProvisionedConcurrencyConfigResponse,
 };
+use crate::wording::without_fields;
 use crate::{conflict, invalid, versions};
 
 /// Under NAME:QUALIFIER.
@@ -61,7 +62,7 @@ fn check_account(state: &State, name: Name<'_>, total: i32) -> Result<(), AwsErr
             format!("decreases account's UnreservedConcurrentExecution below its minimum value of [{UNRESERVED_MIN}]")
         }
     };
-    Err(invalid(Aws, format!("Specified ConcurrentExecutions for function {problem}.")))
+    Err(without_fields(invalid(Aws, format!("Specified ConcurrentExecutions for function {problem}."))))
 }
 
 pub(crate) fn put_provisioned_concurrency_config(

@@ -15,6 +15,7 @@ use crate::proto::lambda::{
 };
 use crate::proto::state::LambdaFunction;
 use crate::signing::{SIGNING_ARN_MARK, signing_config};
+use crate::wording::without_fields;
 use crate::{invalid, mappings, pool, transitions, violation};
 
 /// An account has 1,000 concurrent executions, of which AWS keeps 100 unreserved.
@@ -111,7 +112,7 @@ pub(crate) fn put_function_concurrency(
     if reserved > RESERVED_MAX {
         let message = "Specified ReservedConcurrentExecutions for function decreases account's UnreservedConcurrentExecution below its \
                        minimum value of [100].";
-        return Err(invalid(Origin::Quota, message).into());
+        return Err(without_fields(invalid(Origin::Quota, message)).into());
     }
     reserve(apply, request.function_name(), Some(reserved))?;
     Ok(Concurrency { reserved_concurrent_executions: given })

@@ -16,6 +16,7 @@ use crate::proto::lambda::{
     UpdateCodeSigningConfigResponse,
 };
 use crate::proto::state::{LambdaFunction, LambdaSigningConfig};
+use crate::wording::without_fields;
 use crate::{check_length, conflict, not_found, settings, versions, violation};
 
 /// The part of an ARN that marks a configuration.
@@ -29,7 +30,10 @@ impl Document for LambdaSigningConfig {
 
 pub(crate) fn signing_config(state: &State, scope: &Scope, arn: &str) -> Result<LambdaSigningConfig, AwsError> {
     state.document(scope, arn).ok_or_else(|| {
-        not_found(Origin::missing(&arn), format!("The Lambda code signing configuration {arn:.256} can not be found."))
+        without_fields(not_found(
+            Origin::missing(&arn),
+            format!("The Lambda code signing configuration {arn:.256} can not be found."),
+        ))
     })
 }
 

@@ -16,8 +16,6 @@ use crate::{INVALID, invalid, mappings, not_found};
 const VALIDATION: &str = "ValidationException";
 const NOT_FOUND: &str = "ResourceNotFoundException";
 const NO_RESOURCE: &str = "The resource you requested does not exist.";
-/// The starts of the messages that AWS sends without the field `Type`.
-const UNTYPED: [&str; 3] = ["$LATEST is not supported", "Specified ", "The Lambda code signing configuration"];
 /// Stands for `REGION` in patterns.
 const REGION: &str = r"(eusc-)?[a-z]{2}((-gov)|(-iso([a-z]?)))?-[a-z]+-\d{1}";
 
@@ -66,6 +64,11 @@ impl Shape {
     }
 }
 
+/// Marks a refusal that AWS sends without any field, not even `Type`.
+pub(crate) fn without_fields(error: AwsError) -> AwsError {
+    AwsError { fields: Some(Box::default()), ..error }
+}
+
 /// The error that AWS gives a request which has failed with `error`.
 #[must_use]
 pub fn reworded(query: &Query<'_>, operation: &str, request: &Value, error: AwsError) -> AwsError {
@@ -80,7 +83,7 @@ pub fn reworded(query: &Query<'_>, operation: &str, request: &Value, error: AwsE
         _ => None,
     };
     let error = better.unwrap_or(error);
-    if UNTYPED.iter().any(|start| error.message.starts_with(start)) { error } else { error.with("Type", "User") }
+    if error.fields.as_ref().is_some_and(|fields| fields.is_empty()) { error } else { error.with("Type", "User") }
 }
 
 fn check_constraints(query: &Query<'_>, operation: &str, request: &Value) -> Result<(), AwsError> {
