@@ -116,9 +116,10 @@ mod tests {
         world.clients.iter_mut().for_each(|client| client.rests = true);
         world.run(10_000);
         world.request(write("dynamodb", "CreateTable", &table("direct"))).unwrap();
-        let mut keyless = table("refused");
-        keyless["KeySchema"][0]["AttributeName"] = "other".into();
-        world.request(write("dynamodb", "CreateTable", &keyless)).unwrap_err();
+        let mut correct = table("refused");
+        correct["StreamSpecification"]["StreamViewType"] = "KEYS_ONLY".into();
+        world.request(write("dynamodb", "CreateTable", &correct)).unwrap();
+        world.request(write("dynamodb", "CreateTable", &table("refused"))).unwrap_err();
         let policy = json!({ "Statement": [{ "Effect": "Alow", "Principal": "*", "Action": "ecr:*" }] });
         let properties = json!({ "RepositoryName": "stacked", "RepositoryPolicyText": policy });
         let template = json!({ "Resources": { "It": { "Type": "AWS::ECR::Repository", "Properties": properties } } });

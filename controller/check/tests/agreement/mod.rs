@@ -9,7 +9,7 @@ use std::path::Path;
 
 use drydock_check::Finding;
 use drydock_check::offline::Stack;
-use drydock_cloudformation::FROM_FILE;
+use drydock_cloudformation::{FILES, FROM_FILE};
 use drydock_kit::Query;
 use drydock_state::{Command, Key, Settings};
 use drydock_world::{World, ask, done};
@@ -38,7 +38,7 @@ fn deploy(sample: &Sample) -> End {
         .map(|(key, value)| json!({ "ParameterKey": key, "ParameterValue": value }))
         .collect();
     let request = json!({
-        "StackName": STACK, "TemplateBody": sample.template, FROM_FILE: true, "Parameters": parameters, "DisableRollback": true,
+        "StackName": STACK, "TemplateBody": sample.template, FROM_FILE: true, FILES: {}, "Parameters": parameters, "DisableRollback": true,
         "Capabilities": ["CAPABILITY_NAMED_IAM", "CAPABILITY_AUTO_EXPAND"],
     });
     if let Err(refusal) = ask(&mut world, "cloudformation:CreateStack", &request) {

@@ -85,6 +85,7 @@ async fn a_controller_refuses_the_writes_of_the_transcripts_as_the_offline_path_
             disagreements.push(format!("{} {operation}\n  offline: {offline:?}\n  real: {real:?}", example.origin));
         }
         compared += 1;
+        cluster.finish().await?;
     }
     println!("{compared} writes were compared");
     assert!(compared > 0 && disagreements.is_empty(), "{}", disagreements.join("\n"));
