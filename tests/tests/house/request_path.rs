@@ -29,7 +29,8 @@ fn no_caller_of_the_request_path_names_a_service() {
     for file in workspace::files(&[".rs"]).unwrap().into_iter().filter(|file| file.path.contains("/src/")) {
         // Timers read the store of metrics, which has no part in a request, and a planted bug is meant to be unlike the product.
         let is_exempt = |line: &str| line.contains("drydock_automation::metrics") || line.contains("Bug::");
-        let code: String = file.text.lines().take_while(|line| *line != "#[cfg(test)]").filter(|line| !is_exempt(line)).collect();
+        let code: String =
+            file.text.lines().take_while(|line| *line != "#[cfg(test)]").filter(|line| !is_exempt(line)).collect();
         if STEPS.iter().any(|step| code.contains(step)) {
             assert_eq!(names.iter().find(|name| code.contains(*name)), None, "{}", file.path);
             callers.push(file.path);

@@ -50,8 +50,13 @@ impl Source {
         }
         let place =
             self.first_to_blame(&places, text, &refused).or_else(|| self.last_to_blame(&places, text, &refused));
-        let place = place.or_else(|| self.item_to_blame(&is_refused_so));
-        let place = place.or_else(|| self.quoted(&places, text));
+        let place = place.or_else(|| {
+            let quoted = self.quoted(&places, text);
+            // A quoted name of a container only says which container is meant.
+            let is_name =
+                |place: &Vec<usize>| self.describe(place).is_some_and(|(path, _)| path.split('.').skip(1).eq(["name"]));
+            if quoted.as_ref().is_none_or(is_name) { self.item_to_blame(&is_refused_so).or(quoted) } else { quoted }
+        });
         // Where nothing is to blame no line is: what is pointed at is believed.
         let (path, at) = match place.and_then(|place| self.describe(&place)) {
             Some((path, node)) => (path, Some(node.at)),
