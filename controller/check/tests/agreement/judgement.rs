@@ -70,16 +70,19 @@ pub(super) enum Agreement {
     LeftOpen,
 }
 
-/// The logical ids that a finding names. That of the stack itself is empty.
+/// The logical ids that a finding names. That of the stack itself is empty, and a part of a resource has its owner's name.
 fn logical_ids(finding: &Finding) -> impl Iterator<Item = &str> {
-    finding.resource.iter().chain(&finding.affected).map(|resource| resource.logical_id.as_str())
+    finding.resource.iter().chain(&finding.affected).map(|resource| {
+        let is_part = resource.logical_id.is_empty() && resource.resource_type != "AWS::CloudFormation::Stack";
+        if is_part { &*resource.name } else { &*resource.logical_id }
+    })
 }
 
 /// What the findings say about the resources that `is_meant` selects.
 fn prediction(findings: &[Finding], is_meant: impl Fn(&str) -> bool) -> Option<Agreement> {
     let agreement = |finding: &Finding| match finding.verdict() {
         Verdict::WouldFailOnAws => Some(Agreement::Refused),
-        Verdict::NotChecked => Some(Agreement::LeftOpen),
+        Verdict::NotChecked if finding.name != "stored-only" => Some(Agreement::LeftOpen),
         _ => (finding.name == RACE).then_some(Agreement::LeftOpen),
     };
     findings.iter().filter(|finding| logical_ids(finding).any(&is_meant)).filter_map(agreement).min()

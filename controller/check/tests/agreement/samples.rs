@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use drydock_cloudformation::{Template, dry};
+use drydock_cloudformation::{Template, dry, to_json};
+use drydock_kit::resources::text;
 
 /// A template with one mistake for each way in which a stack can be refused.
 const REFUSED: [(&str, &str); 5] = [
@@ -41,9 +42,18 @@ pub(super) struct Sample {
 impl Sample {
     /// A value for each parameter that needs one. Most of them name an image.
     pub(super) fn parameters(&self) -> BTreeMap<String, String> {
-        let parsed = Template::parse_without_macros(&self.template);
-        let open = parsed.iter().flat_map(|template| dry::open_parameters(template, &BTreeMap::new()));
-        open.map(|name| (name, "busybox".to_owned())).collect()
+        let Ok(template) = Template::parse_without_macros(&self.template) else { return BTreeMap::new() };
+        let value = |name: &str| {
+            let declaration = &template.root["Parameters"][name];
+            match declaration["AllowedValues"].get(0) {
+                Some(allowed) => text(allowed),
+                None if declaration["Type"] == "Number" => "1".to_owned(),
+                None if name == "Visitors" => "10.0.0.0/8".to_owned(),
+                None if name == "Action" => "*".to_owned(),
+                None => "busybox".to_owned(),
+            }
+        };
+        dry::open_parameters(&template, &BTreeMap::new()).iter().map(|name| (name.clone(), value(name))).collect()
     }
 }
 
@@ -79,7 +89,11 @@ pub(super) fn below(folder: &Path) -> Vec<Sample> {
             _ => None,
         }
     };
-    let is_template = |sample: &Sample| sample.template.contains("Resources") && sample.template.contains("AWS::");
+    // A file that doesn't parse may be a template, which both sides must then refuse.
+    let is_template = |sample: &Sample| {
+        sample.template.contains("AWS::")
+            && to_json(&sample.template).map_or(true, |root| root.get("Resources").is_some())
+    };
     paths.into_iter().filter_map(read).filter(is_template).collect()
 }
 

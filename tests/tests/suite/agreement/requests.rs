@@ -1,4 +1,4 @@
-//! Sends each write that a transcript refuses along the offline path, and to a controller that was restored from the same state.
+//! Sends each creation that a transcript refuses along the offline path, and to a controller that was restored from the same state.
 
 use anyhow::Result;
 use drydock_client::login::Login;
@@ -16,9 +16,24 @@ use drydock_tests::cluster::{Cluster, Options};
 use drydock_tests::process::Run;
 use drydock_world::World;
 use prost::Message as _;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::player::{Example, TRANSCRIPTS};
+
+/// The verbs that create a resource or a setting. Updates and deletions are often refused only while something is in progress, which a
+/// real controller finishes before the request arrives.
+const CREATIONS: &str = "Add Allocate Associate Attach Authorize Change Copy Create Import Publish Put Register Request Restore Run Set Subscribe";
+/// A zip with one file, in base64.
+const ZIP: &str = "UEsDBBQAAAAAAAAAIQBDvrfoAQAAAAEAAAABAAAAYWFQSwECFAMUAAAAAAAAACEAQ7636AEAAAABAAAAAQAAAAAAAAAAAAAAgAEAAAAAYVBLBQYAAAAAAQABAC8AAAAgAAAAAAA=";
+
+/// A request from a recorded log has the function's stored code, in place of which a client sends a zip.
+fn as_from_a_client(request: &Value) -> Value {
+    let mut request = request.clone();
+    if request.get("provision").is_some() {
+        request["Code"] = json!({ "ZipFile": ZIP });
+    }
+    request
+}
 
 fn write_offline(example: &Example, package: &str, operation: &str) -> Result<(), AwsError> {
     let World { state, scope, now, .. } = &example.world;
@@ -57,19 +72,15 @@ async fn controller_with(world: &World) -> Result<Cluster> {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "full"]
-async fn a_controller_refuses_the_writes_of_the_transcripts_as_the_offline_path_does() -> Result<()> {
+async fn a_controller_refuses_the_creations_of_the_transcripts_as_the_offline_path_does() -> Result<()> {
     let mut compared = 0;
     let mut disagreements = Vec::new();
     for example in TRANSCRIPTS.values().flat_map(|transcript| &transcript.refused) {
         let (package, operation) = example.operation.split_once(':').unwrap();
-        let request = match Request::by_name(&ALL, package, operation, &example.request) {
-            Ok(request) if request.is_write() => request,
-            Ok(_) => continue,
-            Err(error) => {
-                disagreements.push(format!("{}: gRPC can't carry the request: {error}", example.origin));
-                continue;
-            }
-        };
+        if !CREATIONS.split(' ').any(|verb| operation.starts_with(verb)) {
+            continue;
+        }
+        let request = Request::by_name(&ALL, package, operation, &as_from_a_client(&example.request))?;
         // A restored controller would send these to a server that the test hasn't started.
         if example.world.state.count_documents::<HttpDelivery>(&example.world.scope, "") > 0 {
             disagreements.push(format!("{}: the state has an HTTP request in its outbox", example.origin));
@@ -87,7 +98,7 @@ async fn a_controller_refuses_the_writes_of_the_transcripts_as_the_offline_path_
         compared += 1;
         cluster.finish().await?;
     }
-    println!("{compared} writes were compared");
+    println!("{compared} creations were compared");
     assert!(compared > 0 && disagreements.is_empty(), "{}", disagreements.join("\n"));
     Ok(())
 }
