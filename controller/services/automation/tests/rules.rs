@@ -133,6 +133,25 @@ fn buses_that_forward_to_each_other_deliver_an_event_once() {
 }
 
 #[test]
+fn an_invalid_pattern_is_explained_with_its_place() {
+    let mut cloud = Cloud::new();
+    for (field, reason, columns) in [
+        (r#""shop""#, r#""b" must be an object or an array"#, &[2][..]),
+        (r#"[{"wildcard":"a**"}]"#, "Consecutive wildcard characters at pos 2", &[19]),
+        (r#"[{"numeric":[">",1,">",2]}]"#, "Bad numeric range operator: >", &[23]),
+        (r#"[{"anything-but":{"prefix":["a",1]}}]"#, "prefix/suffix match pattern must be a string", &[34, 34]),
+        (r#"[{"cidr":"x/8"}]"#, "Nonstandard IP address: x", &[]),
+    ] {
+        // The second mistake would come first in the order of the names.
+        let pattern = format!("{{\"b\":\n{field}, \"a\": []}}");
+        let place = |column| format!("\n at [Source: (String)\"{pattern}\"; line: 2, column: {column}]");
+        let places: String = columns.iter().map(place).collect();
+        let expected = format!("InvalidEventPatternException: Event pattern is not valid. Reason: {reason}{places}");
+        cloud.refused("events:TestEventPattern", json!({ "EventPattern": pattern, "Event": "{}" }), &expected);
+    }
+}
+
+#[test]
 fn invalid_rules_targets_and_events_are_refused() {
     let mut cloud = Cloud::new();
     rule(&mut cloud, "a", orders(), json!({ "Arn": QUEUE }));

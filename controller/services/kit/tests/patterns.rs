@@ -1,6 +1,6 @@
 //! The pattern language of filter policies.
 
-use drydock_kit::pattern::{Pattern, PatternSet, millionths};
+use drydock_kit::pattern::{Flaw, Pattern, PatternSet, millionths};
 
 /// Each line has a pattern for the field `a`, values that match, and values that don't.
 const CASES: &str = r#"
@@ -41,13 +41,53 @@ fn each_condition_matches_its_values() {
 }
 
 #[test]
-fn invalid_patterns_are_refused() {
-    let invalid = r#""x" [] {} [[1]] [{}] [{"prefix":1}] [{"like":"x"}] [{"wildcard":"a**"}] [{"wildcard":"\\x"}] [{"exists":1}]
-        [{"numeric":[">",2,"<",1]}] [{"numeric":[">"]}] [{"cidr":"10.0.0.0/33"}] [{"anything-but":[1,"x"]}] {"$or":[{"b":[1]}]}"#;
-    for field in invalid.split_whitespace() {
-        assert!(Pattern::parse(&format!(r#"{{"a": {field}}}"#)).is_err(), "{field}");
+fn invalid_patterns_keep_their_released_messages_and_name_their_token() {
+    for (field, token, message) in [
+        (r#""é""#, r#""é""#, r#""a" must be an object or an array"#),
+        ("[]", "]", "Empty arrays are not allowed"),
+        ("{}", "}", "Nested patterns must be objects that are not empty"),
+        (r#"{"c": 1, "b": 2, "b": 3}"#, "3", r#""b" must be an object or an array"#),
+        ("[[1]]", "[", "Match value must be String, number, true, false, or null"),
+        ("[{}]", "}", "Only one key allowed in match expression"),
+        (r#"[{"prefix": 1, "suffix": 2}]"#, r#""suffix""#, "Only one key allowed in match expression"),
+        (r#"[null, {"prefix": -1.5e3}]"#, "-1.5e3", "prefix match pattern must be a string"),
+        (r#"[{"suffix": {"like": 1}}]"#, "1", "suffix match pattern must be a string"),
+        (r#"[{"like": 1}]"#, "1", "Unrecognized match type like"),
+        (r#"[{"wildcard": "a**"}]"#, r#""a**""#, "Consecutive wildcard characters"),
+        (r#"[{"wildcard": "\\x"}]"#, r#""\\x""#, "Invalid escape character"),
+        (r#"[{"exists": 1}]"#, "1", "exists match pattern must be either true or false."),
+        (r#"[{"numeric": [">", 2, "<", 1]}]"#, "]", "Bad numeric range"),
+        (r#"[{"numeric": ["=", 1, "<", 2]}]"#, r#""<""#, "Bad numeric range"),
+        (r#"[{"numeric": [">"]}]"#, "]", "Bad numeric range"),
+        (r#"[{"numeric": []}]"#, "]", "Bad numeric range"),
+        (r#"[{"cidr": "10.0.0.0/33"}]"#, r#""10.0.0.0/33""#, "Malformed CIDR"),
+        (
+            r#"[{"anything-but": [1, "x"]}]"#,
+            "]",
+            "The values of anything-but must be either all numbers or all strings",
+        ),
+        (r#"{"$or": [{"b": [1]}]}"#, "]", "$or must have at least two objects"),
+    ] {
+        let text = format!(r#"{{"a": {field}}}"#);
+        let mistake = Pattern::parse(&text).unwrap_err();
+        assert_eq!(mistake.to_string(), message, "{field}");
+        assert_eq!(&text[mistake.span(&text).unwrap()], token, "{field}");
     }
     assert!(Pattern::parse(&r#"{"a":"#.repeat(10_000)).is_err());
+}
+
+#[test]
+fn only_the_check_has_the_further_limits_of_eventbridge() {
+    for (text, flaw) in [
+        ("{}", Some(Flaw::EmptyObject)),
+        (r#"{"a": [], "a": [1]}"#, Some(Flaw::EmptyArray)),
+        (r#"{"a": [{"anything-but": {"prefix": ""}}]}"#, Some(Flaw::EmptyAffix)),
+        (r#"{"a": [{"wildcard": "*:*:*:*:*:*"}]}"#, Some(Flaw::TooComplex)),
+        (r#"{"a": [{"wildcard": ":*:*:*:*:*:"}, {"prefix": ""}]}"#, None),
+    ] {
+        assert!(Pattern::parse(text).is_ok(), "{text}");
+        assert_eq!(Pattern::check(text).err().map(|mistake| mistake.flaw), flaw, "{text}");
+    }
 }
 
 #[test]

@@ -68,7 +68,7 @@ fn pattern(text: &str) -> Result<Pattern, AwsError> {
             Err(format!("The pattern has more than {PATTERN_CHARS_MAX} characters"))
         }
         Ok(pattern) if pattern.size().fields == 0 => Err("Empty objects are not allowed".to_owned()),
-        parsed => parsed,
+        parsed => parsed.map_err(|mistake| mistake.to_string()),
     };
     parsed.map_err(|why| invalid_pattern(Gap, &why))
 }

@@ -3,11 +3,16 @@
 
 mod condition;
 mod dots;
+mod mistake;
+mod parser;
 mod set;
+mod syntax;
 
 use condition::Condition;
 pub use condition::millionths;
-use serde_json::{Map, Value};
+pub use mistake::{Flaw, Mistake, Within};
+use parser::Parser;
+use serde_json::Value;
 pub use set::PatternSet;
 
 /// A parsed pattern.
@@ -43,7 +48,7 @@ impl Pattern {
     ///
     /// # Errors
     /// The reason why the text isn't a pattern.
-    pub fn parse(text: &str) -> Result<Self, String> {
+    pub fn parse(text: &str) -> Result<Self, Mistake> {
         Self::literal(text).map(|pattern| dots::nested_pattern(pattern.terms, 0))
     }
 
@@ -51,7 +56,7 @@ impl Pattern {
     ///
     /// # Errors
     /// See [`Self::parse`].
-    pub fn in_schema(text: &str, schema: u32) -> Result<Self, String> {
+    pub fn in_schema(text: &str, schema: u32) -> Result<Self, Mistake> {
         if schema >= crate::SCHEMA_KEPT_DATA { Self::parse(text) } else { Self::literal(text) }
     }
 
@@ -59,32 +64,16 @@ impl Pattern {
     ///
     /// # Errors
     /// See [`Self::parse`].
-    pub fn literal(text: &str) -> Result<Self, String> {
-        match serde_json::from_str(text) {
-            Ok(Value::Object(fields)) => Self::of(&fields),
-            Ok(_) => Err("Filter is not an object".to_owned()),
-            Err(_) => Err("failed to parse JSON.".to_owned()),
-        }
+    pub fn literal(text: &str) -> Result<Self, Mistake> {
+        Parser::Lenient.parse(text)
     }
 
-    fn of(fields: &Map<String, Value>) -> Result<Self, String> {
-        let nested = |value: &Value| match value {
-            Value::Object(fields) if !fields.is_empty() => Self::of(fields),
-            _ => Err("Nested patterns must be objects that are not empty".to_owned()),
-        };
-        let terms = fields.iter().map(|(name, value)| match value {
-            Value::Array(items) if items.is_empty() => Err("Empty arrays are not allowed".to_owned()),
-            Value::Array(items) if name == "$or" && items.len() < 2 => {
-                Err("$or must have at least two objects".to_owned())
-            }
-            Value::Array(items) if name == "$or" => items.iter().map(nested).collect::<Result<_, _>>().map(Term::Or),
-            Value::Array(items) => {
-                Ok(Term::Field(name.clone(), items.iter().map(Condition::parse).collect::<Result<_, _>>()?))
-            }
-            Value::Object(_) => Ok(Term::Nested(name.clone(), nested(value)?)),
-            _ => Err(format!("\"{name:.256}\" must be an object or an array")),
-        });
-        terms.collect::<Result<_, _>>().map(|terms| Self { terms, joins_dots: false })
+    /// Checks a pattern as EventBridge does, which refuses a few patterns that [`Self::parse`] accepts.
+    ///
+    /// # Errors
+    /// The mistake in the first field, as they are written, that has one.
+    pub fn check(text: &str) -> Result<(), Mistake> {
+        Parser::Strict.parse(text).map(drop)
     }
 
     /// Whether a document matches. Fields that match within an array must match in the same element.
