@@ -7,6 +7,7 @@ mod filters;
 mod instances;
 mod outside;
 mod questions;
+mod random;
 mod routes;
 
 use drydock_check::{Finding, Verdict};

@@ -349,6 +349,29 @@ fn a_transit_gateway_is_a_way_out_but_a_peering_connection_is_not() {
 }
 
 #[test]
+fn the_most_specific_route_wins_once_the_upgrade_is_finished() {
+    let world = &mut crate::world().at_schema(drydock_kit::SCHEMA_KEPT_DATA);
+    let vpc = made(world, "CreateVpc", json!({ "CidrBlock": "10.10.0.0/16" }), "/Vpc/VpcId");
+    let private = subnet(world, &vpc, "10.10.1.0/24", "eu-west-1a");
+    let table = made(world, "DescribeRouteTables", by("vpc-id", &vpc), "/RouteTables/0/RouteTableId");
+    for (range, field, id) in [
+        ("0.0.0.0/0", "TransitGatewayId", "tgw-0123456789abcdef0"),
+        ("128.0.0.0/2", "VpcPeeringConnectionId", "pcx-01234567"),
+        ("10.20.0.0/16", "VpcPeeringConnectionId", "pcx-01234567"),
+    ] {
+        done(world, "CreateRoute", json!({ "RouteTableId": table, "DestinationCidrBlock": range, field: id }));
+    }
+    let ways = |world: &World| -> Vec<String> {
+        world.state.ways_out()[private.as_str()].by_nat.iter().map(ToString::to_string).collect()
+    };
+    assert_eq!(ways(world), ["0.0.0.0/0"]);
+    world.schema = drydock_kit::SCHEMA_FAIR_STORES;
+    world.cluster("unrelated");
+    assert_eq!(ways(world), ["0.0.0.0/1", "192.0.0.0/2"]);
+    assert_eq!(world.reimported(), world.state);
+}
+
+#[test]
 fn a_deleted_transit_gateway_attachment_is_described_as_deleted() {
     let (mut world, vpc) = world();
     let world = &mut world;

@@ -163,8 +163,12 @@ impl State {
         on_panic: OnPanic,
     ) -> Result<Applied, Halt> {
         self.skip(index, term)?;
-        if envelope.schema >= SCHEMA_ACCOUNTS {
-            self.counters.schema = self.counters.schema.max(envelope.schema);
+        if envelope.schema >= SCHEMA_ACCOUNTS && envelope.schema > self.counters.schema {
+            self.counters.schema = envelope.schema;
+            if envelope.schema >= crate::command::SCHEMA_FAIR_STORES {
+                // The network's index depends on the schema, and must equal the index that a replica derives from a snapshot.
+                self.settle_network();
+            }
         }
         if envelope.epoch != term {
             return Ok(Applied {

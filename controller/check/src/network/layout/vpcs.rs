@@ -1,6 +1,5 @@
 //! Reads VPCs with their subnets, route tables, gateways and endpoints.
 
-use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
@@ -12,7 +11,7 @@ use serde_json::json;
 
 use super::filters::{Acl, PrefixLists, RulePeer, read_acls, read_prefix_lists};
 use super::{describe_all, tagged};
-use crate::network::packets::is_public;
+use crate::network::packets::{Span, is_public};
 use crate::network::party::{Interface, Party, PublicAddress};
 use crate::{Account, FindingResource, Unreadable};
 
@@ -70,11 +69,11 @@ pub(crate) enum NextHop {
 pub(crate) struct RouteTable {
     pub(crate) resource: FindingResource,
     /// The longest prefix comes first.
-    pub(crate) routes: Vec<(Ipv4Net, NextHop)>,
+    pub(crate) routes: Vec<(Span, NextHop)>,
     /// The routes for AWS's prefix lists, by service.
     pub(crate) service_routes: BTreeMap<String, NextHop>,
     pub(crate) has_ipv6_exit: bool,
-    /// Whether the table has routes that aren't in `routes`: those that a VPN propagates, and those for other prefix lists.
+    /// Whether the table has routes that aren't in `routes`: those that a VPN propagates, and those for unknown prefix lists.
     pub(crate) has_unknown_routes: bool,
 }
 
@@ -231,6 +230,7 @@ fn table_of(account: &Account<'_>, listed: &ec2::RouteTable, lists: &PrefixLists
         has_ipv6_exit: false,
         has_unknown_routes: !listed.propagating_vgws.is_empty(),
     };
+    let mut from_lists = Vec::new();
     for route in &listed.routes {
         let is_active = route.state() == ec2::RouteState::Active;
         let next_hop = match (route.gateway_id(), &route.nat_gateway_id) {
@@ -243,18 +243,24 @@ fn table_of(account: &Account<'_>, listed: &ec2::RouteTable, lists: &PrefixLists
         };
         let next_hop = drydock_ec2::recorded_target(route).map_or(next_hop, |id| NextHop::Unfollowed(id.to_owned()));
         if let Ok(range) = route.destination_cidr_block().parse() {
-            table.routes.push((range, next_hop));
-        } else if let Some([RulePeer::Service(service)]) =
-            lists.get(route.destination_prefix_list_id()).map(Vec::as_slice)
-        {
-            table.service_routes.insert(service.clone(), next_hop);
+            table.routes.push((Span::of_range(range), next_hop));
+        } else if let Some(peers) = lists.get(route.destination_prefix_list_id()).filter(|peers| !peers.is_empty()) {
+            for peer in peers {
+                match peer {
+                    RulePeer::Range(range) => from_lists.push((*range, next_hop.clone())),
+                    RulePeer::Service(service) => drop(table.service_routes.insert(service.clone(), next_hop.clone())),
+                    RulePeer::UnknownList => table.has_unknown_routes = true,
+                }
+            }
         } else if route.destination_prefix_list_id.is_some() {
             table.has_unknown_routes = true;
         } else {
             table.has_ipv6_exit |= is_active && next_hop != NextHop::Local;
         }
     }
-    table.routes.sort_by_key(|(range, _)| Reverse(range.prefix_len()));
+    // Of two routes for the same range, AWS prefers the route that names the range itself.
+    table.routes.extend(from_lists);
+    table.routes.sort_by_key(|(range, _)| range.last - range.first);
     table
 }
 

@@ -31,7 +31,7 @@ impl RouteTable {
     fn share(&self, addresses: Addresses, is_counted: impl Fn(&NextHop) -> bool) -> Coverage {
         let mut sieve = Sieve::new(addresses, Span::ALL_PORTS);
         for (range, next_hop) in &self.routes {
-            sieve.apply(Span::of_range(*range), Span::ALL_PORTS, is_counted(next_hop));
+            sieve.apply(*range, Span::ALL_PORTS, is_counted(next_hop));
         }
         sieve.coverage()
     }
@@ -42,8 +42,14 @@ impl RouteTable {
             return Routing::To(next_hop);
         }
         let is_exit = |next_hop: &NextHop| *next_hop != NextHop::Local;
-        let mut exits = self.routes.iter().rev().map(|(_, next_hop)| next_hop).filter(|next_hop| is_exit(next_hop));
-        match exits.find(|exit| self.share(peer.addresses, |next_hop| next_hop == *exit) == Coverage::All) {
+        // A prefix list gives many routes with one next hop, which is tried only once.
+        let mut exits = Vec::new();
+        for (_, next_hop) in self.routes.iter().rev() {
+            if is_exit(next_hop) && !exits.contains(&next_hop) {
+                exits.push(next_hop);
+            }
+        }
+        match exits.into_iter().find(|exit| self.share(peer.addresses, |next_hop| next_hop == *exit) == Coverage::All) {
             Some(next_hop) => Routing::To(next_hop),
             None if self.share(peer.addresses, is_exit) == Coverage::Nothing => Routing::Nowhere,
             None => Routing::Split,
