@@ -10,6 +10,7 @@ use drydock_client::load::request::INPUT;
 use drydock_client::output::words::{age, facts, name_of, now, spelling};
 use drydock_client::output::{Format, Table};
 use drydock_client::{flags, pages};
+use drydock_model::published;
 use drydock_proto::ecs::{
     AccessType, AssociateGatewayWithClusterRequest, CreateGatewayRequest, DeleteGatewayRequest, DescribeGatewayRequest,
     DescribeGatewayRouteRequest, DisassociateGatewayFromClusterRequest, Gateway, GatewayClusterAssociationStatus,
@@ -17,7 +18,6 @@ use drydock_proto::ecs::{
     ListGatewayClusterAssociationsRequest, ListGatewayRoutesRequest, ListGatewaysRequest, ListGatewaysResponse, Tag,
     UpdateGatewayRequest,
 };
-use drydock_words::address::with_published_urls;
 use serde::Serialize;
 
 use super::{edge, roles};
@@ -262,7 +262,7 @@ async fn describe(context: &Context, name: &str) -> Result<(), Failure> {
             name_of(route.service_arn()).to_owned(),
             route.service_container_port_name().to_owned(),
             spelling::<GatewayRouteStatus>(route.status),
-            with_published_urls(route.service_url(), &places),
+            published::translate_text(route.service_url(), &places),
         ]);
     }
     context.screen.rows(&table)

@@ -1,7 +1,11 @@
 //! The names under which load balancers, APIs and function URLs share the AWS port, and the URLs that each kind of client needs.
 
+mod places;
+
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddrV4};
+
+pub use places::translate_text;
 
 /// The AWS port's name, which means the same on the machine and in tasks.
 pub const AWS_HOST: &str = "aws.drydock.localhost";
@@ -45,6 +49,13 @@ pub fn split_authority(authority: &str) -> (String, Option<u16>) {
     (host.trim_end_matches('.').to_ascii_lowercase(), port)
 }
 
+/// Whether a URL has TLS, its authority, and its target. `None` unless its scheme is HTTP or HTTPS.
+fn split_url(url: &str) -> Option<(bool, &str, &str)> {
+    let (scheme @ ("http" | "https"), rest) = url.split_once("://")? else { return None };
+    let (authority, target) = rest.split_at(rest.find(['/', '?']).unwrap_or(rest.len()));
+    Some((scheme == "https", authority, target))
+}
+
 /// Whether a host from [`split_authority`] is reserved for applications, even if no application has it.
 #[must_use]
 pub fn is_application_host(host: &str) -> bool {
@@ -54,7 +65,8 @@ pub fn is_application_host(host: &str) -> bool {
 }
 
 /// `LABEL.REGION` or `LABEL`, if a host is in the domain [`ECS`].
-fn service_name(host: &str) -> Option<&str> {
+#[must_use]
+pub fn service_name(host: &str) -> Option<&str> {
     host.strip_suffix(".ecs.localhost")
 }
 
@@ -90,6 +102,20 @@ pub enum Reader {
     Local(u16),
     /// In another container or on another machine, which knows the port only by this authority.
     Remote(String),
+}
+
+impl Reader {
+    fn url(&self, domain: &str, name: &str, needs_tls: bool) -> String {
+        match (self, needs_tls) {
+            (Self::Local(port), false) => format!("http://{name}.{domain}.localhost:{port}"),
+            (Self::Local(port), true) => format!("https://{name}.{domain}.localhost:{port}"),
+            (Self::Remote(authority), false) => format!("http://{authority}{PATH_PREFIX}{domain}/{name}"),
+            // TLS hides the path, so only the server name can select the listener.
+            (Self::Remote(authority), true) => {
+                Self::Local(split_authority(authority).1.unwrap_or(443)).url(domain, name, true)
+            }
+        }
+    }
 }
 
 /// A load balancer, an API or a function URL.
@@ -136,14 +162,7 @@ impl Entry {
     /// The listener's URL, without a final slash.
     #[must_use]
     pub fn url(&self, reader: &Reader) -> String {
-        let Self { domain, name, .. } = self;
-        match (reader, !self.takes_http()) {
-            (Reader::Local(port), false) => format!("http://{name}.{domain}.localhost:{port}"),
-            (Reader::Local(port), true) => format!("https://{name}.{domain}.localhost:{port}"),
-            (Reader::Remote(authority), false) => format!("http://{authority}{PATH_PREFIX}{domain}/{name}"),
-            // TLS hides the path, so only the server name can select the listener.
-            (Reader::Remote(authority), true) => self.url(&Reader::Local(split_authority(authority).1.unwrap_or(443))),
-        }
+        reader.url(self.domain, &self.name, !self.takes_http())
     }
 }
 
@@ -225,8 +244,7 @@ impl Directory {
     /// The form of a listener's, an API's or a queue's URL that works for the reader. `None` for any other text.
     #[must_use]
     pub fn translate(&self, url: &str, reader: &Reader) -> Option<String> {
-        let (scheme @ ("http" | "https"), rest) = url.split_once("://")? else { return None };
-        let (authority, target) = rest.split_at(rest.find(['/', '?']).unwrap_or(rest.len()));
+        let (is_tls, authority, target) = split_url(url)?;
         let (host, port) = split_authority(authority);
         if host.starts_with("sqs.") && host.ends_with(".localhost") && !is_application_host(&host) {
             return Some(match reader {
@@ -234,14 +252,13 @@ impl Directory {
                 Reader::Remote(authority) => format!("http://{authority}{target}"),
             });
         }
-        if let Some(entry) = self.services.get(&host).filter(|entry| scheme == "https" || entry.takes_http()) {
+        if let Some(entry) = self.services.get(&host).filter(|entry| is_tls || entry.takes_http()) {
             return Some(entry.url(reader) + target);
         }
         // Templates build a REST API's URL from AWS's domain.
         if let Some((id, _)) = host.strip_suffix(".amazonaws.com").and_then(|name| name.split_once(".execute-api.")) {
             return Some(self.find(&format!("{id}.{EXECUTE_API}.localhost"), None, false)?.url(reader) + target);
         }
-        let is_tls = scheme == "https";
         let port = port.unwrap_or(usual_port(is_tls));
         // A redirect keeps the request's host, whose name may have the port of the redirecting listener.
         let address = self.by_host.get(&host)?.first()?.listener.address.ip().to_string();
@@ -335,6 +352,29 @@ mod tests {
         let for_sibling = |url| directory.translate(url, &Reader::Remote("drydock:4566".to_owned())).unwrap();
         assert_eq!(for_sibling("http://sqs.us-east-1.localhost:1/0/jobs"), "http://drydock:4566/0/jobs");
         assert_eq!(for_sibling("http://127.31.0.255:14001/"), "http://drydock:4566/_drydock/lambda-url/f1/");
+    }
+
+    #[test]
+    fn a_client_translates_urls_as_the_controllers_do() {
+        let directory = directory();
+        let reader = Reader::Local(5_000);
+        let place = |entry: &Entry| drydock_proto::control::ListenerPlace {
+            listener_arn: entry.listener.arn.clone(),
+            own_address: entry.listener.address.to_string(),
+            url: entry.url(&reader),
+            ..Default::default()
+        };
+        let places: Vec<_> = directory.by_arn.values().map(place).collect();
+        let others = ["127.31.0.1", "127.31.0.10", "a1.execute-api.x.amazonaws.com", "a1.execute-api.x.example"];
+        for authority in places.iter().map(|place| place.own_address.as_str()).chain(others) {
+            for url in [format!("http://{authority}"), format!("https://{authority}/a?b")] {
+                let expected = directory.translate(&url, &reader).unwrap_or_else(|| url.clone());
+                assert_eq!(translate_text(&format!("{url}, {url}"), &places), format!("{expected}, {expected}"));
+            }
+        }
+        let endpoint = "https://shop.us-east-1.ecs.localhost/a";
+        assert_eq!(translate_text(endpoint, &places), "http://shop.ecs.localhost:5000/a");
+        assert_eq!(translate_text(endpoint, &[]), endpoint);
     }
 
     #[test]

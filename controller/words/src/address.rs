@@ -1,13 +1,11 @@
 //! Where a service answers behind a load balancer, as people type it.
 
+use drydock_model::published::{service_name, translate_text};
 use drydock_proto::control::ListenerPlace;
 use drydock_proto::ecs::Service;
 use drydock_proto::elasticloadbalancingv2::{
     Listener, LoadBalancer, ProtocolEnum, Rule, TargetHealthDescription, TargetHealthStateEnum,
 };
-
-/// The end of the host names that ECS gives to Express services and to gateways' routes.
-const INGRESS_DOMAIN: &str = ".ecs.localhost";
 
 /// ARNs of the target groups that a service's tasks are in, or will be in by a deployment; each once.
 #[must_use]
@@ -77,16 +75,12 @@ pub fn ingress_url(listener_arn: &str, rule: &Rule, places: &[ListenerPlace]) ->
     let hosts: Vec<&String> = conditions.flat_map(|condition| &condition.values).collect();
     // The controllers' AWS port takes plain HTTP for the name without a region, so that name needs no root certificate.
     let is_label = |label: &str| label.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-');
-    let short_host = hosts.iter().find(|host| host.strip_suffix(INGRESS_DOMAIN).is_some_and(is_label))?;
+    let short_host = hosts.iter().find(|host| service_name(host).is_some_and(is_label))?;
     let place = places.iter().find(|place| place.listener_arn == listener_arn && !place.url.is_empty());
-    match place.and_then(published_port) {
-        Some(port) => Some(format!("http://{short_host}:{port}")),
+    match place {
+        Some(place) => Some(translate_text(&format!("https://{short_host}"), std::slice::from_ref(place))),
         None => hosts.first().map(|host| format!("https://{host}")),
     }
-}
-
-fn published_port(place: &ListenerPlace) -> Option<u16> {
-    place.url.rsplit_once(':')?.1.parse().ok()
 }
 
 /// Where the listener answers, with the path that the rule is for up to its first wildcard.
@@ -114,49 +108,12 @@ pub fn url(owner: &LoadBalancer, listener: &Listener, rule: &Rule, places: &[Lis
     }
 }
 
-/// Replaces the URLs of listeners in a text with those on the published port, if the cluster runs in a container. The URLs of
-/// Express services and gateways are replaced in every cluster.
-#[must_use]
-pub fn with_published_urls(text: &str, places: &[ListenerPlace]) -> String {
-    let translate = |word: &str| {
-        let (scheme, rest) = word.split_once("://")?;
-        let (authority, target) = rest.split_at(rest.find(['/', '?', ',']).unwrap_or(rest.len()));
-        if let Some((label, _region)) = authority.strip_suffix(INGRESS_DOMAIN).and_then(|name| name.split_once('.')) {
-            let port = places.iter().find_map(published_port)?;
-            return Some(format!("http://{label}{INGRESS_DOMAIN}:{port}{target}"));
-        }
-        let with_port = format!("{authority}:{}", if scheme == "https" { 443 } else { 80 });
-        // Templates build a REST API's URL from AWS's domain.
-        let api_id = authority.split_once(".execute-api.").map(|(id, _)| id);
-        let place = places.iter().filter(|place| !place.url.is_empty()).find(|place| {
-            let has_address = place.own_address == authority || place.own_address == with_port;
-            (has_address && scheme.starts_with("http")) || place.listener_arn.rsplit(':').next() == api_id
-        })?;
-        Some(format!("{}{target}", place.url))
-    };
-    let words: Vec<String> = text.split(' ').map(|word| translate(word).unwrap_or_else(|| word.to_owned())).collect();
-    words.join(" ")
-}
-
 #[cfg(test)]
 mod tests {
     use drydock_proto::control::ListenerPlace;
     use drydock_proto::elasticloadbalancingv2::{Listener, LoadBalancer, ProtocolEnum, Rule, RuleCondition};
 
     use super::url;
-
-    #[test]
-    fn only_the_urls_of_published_listeners_are_replaced() {
-        let place = |arn: &str, address: &str, url: &str| ListenerPlace {
-            listener_arn: arn.to_owned(),
-            own_address: address.to_owned(),
-            url: url.to_owned(),
-            ..Default::default()
-        };
-        let places = [place("arn:web", "127.31.0.1:80", "WEB"), place("arn:a1", "127.31.0.255:14000", "API")];
-        let text = "http://127.31.0.1, http://127.31.0.10 http://127.31.0.255:14000/a https://a1.execute-api.x.amazonaws.com/b";
-        assert_eq!(super::with_published_urls(text, &places), "WEB, http://127.31.0.10 API/a API/b");
-    }
 
     #[test]
     fn an_address_is_as_people_type_it() {

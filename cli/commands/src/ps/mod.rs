@@ -11,9 +11,9 @@ use drydock_client::output::words::{family_of, name_of};
 use drydock_client::output::{Format, print};
 use drydock_client::pages;
 use drydock_model::local;
+use drydock_model::published;
 use drydock_proto::control::{ListLocalProjectsRequest, ListenerPlace, LocalProject, Location};
 use drydock_proto::ecs::{DesiredStatus, ListServicesRequest, ListTasksRequest, Service, Task};
-use drydock_words::address::with_published_urls;
 use rows::Row;
 
 use super::status::unless_deleted;
@@ -176,7 +176,7 @@ impl Details {
         for function in functions::all(context).await? {
             let details = tokio::try_join!(function.state(), function.urls());
             let (state, urls) = optional(context, &format!("the details of {}", function.name), details);
-            let urls = urls.iter().map(|url| with_published_urls(url, &self.listeners)).collect();
+            let urls = urls.iter().map(|url| published::translate_text(url, &self.listeners)).collect();
             rows.push(Row {
                 name: function.name,
                 kind: "function",

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use drydock_model::managed::CLUSTER;
+use drydock_model::published;
 use drydock_state::query::component::{Category, Component, Flow};
-use drydock_words::address::with_published_urls;
 use maud::{Markup, html};
 
 use super::charts::Charts;
@@ -137,7 +137,7 @@ impl Resource {
                 @if !one.problem.is_empty() { p class={ "problem " (status.class()) } { (excerpt(&one.problem)) } }
                 dl .facts {
                     @for (label, value) in one.facts.iter().filter(|(_, value)| !value.is_empty()) {
-                        (parts::fact(label, excerpt(&with_published_urls(value, &beside.places))))
+                        (parts::fact(label, excerpt(&published::translate_text(value, &beside.places))))
                     }
                     @if !one.task.is_empty() { (parts::fact("Server", html! { a href=(task.href()) { "Task and log" } })) }
                     @if is_function { (parts::fact("Logs", html! { a href=(logs.href()) { "Open the log" } })) }
