@@ -359,8 +359,6 @@ fn addresses(endpoint: &EndpointSettings) -> Vec<Value> {
 }
 
 fn subnet(address: &str, prefix: i64) -> Option<String> {
-    let bits = u32::from(address.parse::<std::net::Ipv4Addr>().ok()?);
-    let prefix = u32::try_from(prefix).ok().filter(|prefix| (1..=32).contains(prefix))?;
-    let network = std::net::Ipv4Addr::from(bits & (u32::MAX << (32 - prefix)));
-    Some(format!("{network}/{prefix}"))
+    let prefix = u8::try_from(prefix).ok().filter(|prefix| (1..=32).contains(prefix))?;
+    Some(Cidr::around(address.parse().ok()?, prefix).to_string())
 }

@@ -2,6 +2,7 @@
 
 use std::cmp::Ordering;
 
+use drydock_policy::wildcard::consists_of;
 use regex::Regex;
 use serde_json::Value;
 
@@ -53,7 +54,23 @@ pub(super) enum Step {
 #[derive(Debug)]
 pub(super) enum Wanted {
     Number(i128),
-    Text(Regex),
+    Text(Text),
+}
+
+#[derive(Debug)]
+pub(super) enum Text {
+    Expression(Regex),
+    /// The parts between the stars.
+    Wildcard(Vec<String>),
+}
+
+impl Text {
+    fn is_match(&self, found: &str) -> bool {
+        match self {
+            Self::Expression(expression) => expression.is_match(found),
+            Self::Wildcard(parts) => consists_of(found, parts),
+        }
+    }
 }
 
 impl Wanted {
@@ -282,11 +299,11 @@ impl<'a> Reader<'a> {
         if let Some(quoted) = rest.strip_prefix('"') {
             let (text, rest) = quote(quoted)?;
             self.rest = rest;
-            return with_wildcards(&text);
+            return Ok(with_wildcards(&text));
         }
         if let Some((expression, rest)) = rest.strip_prefix('%').and_then(|rest| rest.split_once('%')) {
             self.rest = rest;
-            return compiled(expression).map(Wanted::Text);
+            return compiled(expression).map(Text::Expression).map(Wanted::Text);
         }
         let separators = if self.has_fields { "()&|," } else { "()&|" };
         let end = rest.find(|one: char| one.is_whitespace() || separators.contains(one)).unwrap_or(rest.len());
@@ -295,12 +312,11 @@ impl<'a> Reader<'a> {
             return Err(self.wrong("a value"));
         }
         self.rest = rest;
-        decimal(word).map_or_else(|| with_wildcards(word), |number| Ok(Wanted::Number(number)))
+        Ok(decimal(word).map_or_else(|| with_wildcards(word), Wanted::Number))
     }
 }
 
 /// A text in which `*` stands for anything.
-fn with_wildcards(text: &str) -> Result<Wanted, InvalidPattern> {
-    let parts: Vec<String> = text.split('*').map(regex::escape).collect();
-    compiled(&format!("(?s)^{}$", parts.join(".*"))).map(Wanted::Text)
+fn with_wildcards(text: &str) -> Wanted {
+    Wanted::Text(Text::Wildcard(text.split('*').map(str::to_owned).collect()))
 }

@@ -112,6 +112,7 @@ type Positions = [u128; 2];
 const _: () = assert!(VALUE_CHARS_MAX < 256);
 
 /// A filter's value. Matching follows all positions at once, as bits, so it takes one step for each character of the text.
+/// `drydock_policy::wildcard` backtracks, which is too slow for [`VALUES_MAX`] long patterns against every tag of a region.
 struct Pattern {
     /// The positions that each literal character leads to.
     literals: BTreeMap<char, Positions>,
