@@ -7,11 +7,14 @@ use clap::Args;
 use drydock_client::failure::Failure;
 use drydock_client::output;
 use drydock_client::runtime::stop_signal;
+use drydock_tls::plain_http;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
 
-/// Bytes of a request or a response that are read; the rest is ignored.
+/// Bytes of a request that are read; the rest is ignored.
 const REQUEST_BYTES_MAX: usize = 4_096;
+/// Bytes of another server's response. A larger response is reported as a bad gateway.
+const RESPONSE_BYTES_MAX: u64 = 64 * 1_024;
 /// Wait for a request, and for its answer to be taken.
 const EXCHANGE_MAX: Duration = Duration::from_secs(5);
 /// Connections at once; more wait to be accepted.
@@ -88,12 +91,7 @@ async fn answer(mut connection: TcpStream, arguments: &Arguments) -> std::io::Re
 
 /// The body of another such server's response.
 async fn call(server: &str) -> std::io::Result<String> {
-    let mut connection = TcpStream::connect(server).await?;
-    connection.write_all(format!("GET / HTTP/1.1\r\nhost: {server}\r\nconnection: close\r\n\r\n").as_bytes()).await?;
-    let mut response = String::new();
-    connection.take(REQUEST_BYTES_MAX as u64).read_to_string(&mut response).await?;
-    match response.split_once("\r\n\r\n") {
-        Some((head, body)) if head.starts_with("HTTP/1.1 200") => Ok(body.to_owned()),
-        other => Err(std::io::Error::other(other.map_or("no response", |(_, body)| body.trim_end()))),
-    }
+    let response = plain_http::get(server, server, "/", RESPONSE_BYTES_MAX).await?;
+    let body = String::from_utf8_lossy(response.body());
+    if response.status().is_success() { Ok(body.into_owned()) } else { Err(std::io::Error::other(body.trim_end())) }
 }

@@ -68,7 +68,7 @@ pub fn run(cli: Cli) -> Result<(), Failure> {
         Command::Agent(flags) => processes::agent(*flags, &options),
         Command::Edge { verb: None, flags } => processes::edge(*flags, &options),
         Command::ServeHello(arguments) => runtime::on_one_thread(hello::run(&arguments)),
-        Command::ContainerHealth => up::container::health::check(),
+        Command::ContainerHealth => runtime::on_one_thread(up::container::health::check()),
         Command::NetworkHelper { folder } => processes::network_helper(&folder),
         Command::FunctionRunner { command } => runtime::on_one_thread(async {
             let ended = drydock_node_agent::functions::runner::run(command, runtime::stop_signal()).await;
@@ -122,7 +122,7 @@ async fn ask(options: &Options, command: Command) -> Result<(), Failure> {
         options = Box::pin(projects::direct(&options)).await?;
         login::await_first_start(options.endpoint.as_deref()).await?;
     }
-    let context = context(&options, Client::of(&options)?);
+    let context = context(&options, Client::of(&options).await?);
     drydock_commands::controller::check_region(&context).await?;
     let Located { context, hint } = locate(context, command.subject()).await?;
     carry_out(context, command).await.map_err(|failure| failure.elsewhere(hint))

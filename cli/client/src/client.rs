@@ -124,11 +124,13 @@ impl Client {
     ///
     /// # Errors
     /// An endpoint, the region or the credentials can't be used.
-    pub fn of(options: &Options) -> Result<Self, Failure> {
+    pub async fn of(options: &Options) -> Result<Self, Failure> {
         let login = Login::find(options.endpoint.as_deref())?;
-        let known = Some(login.controllers.join(",")).filter(|known| options.endpoint.is_none() && !known.is_empty());
-        let known =
-            known.or_else(|| options.endpoint.is_none().then(crate::local_cluster::published_endpoint).flatten());
+        let known = match options.endpoint {
+            Some(_) => None,
+            None if login.controllers.is_empty() => crate::local_cluster::published_endpoint().await,
+            None => Some(login.controllers.join(",")),
+        };
         let client = Self::new(known.as_deref().unwrap_or(options.endpoints()), options.stale)?;
         client.logged_in(login).in_region(options.region.as_deref())
     }

@@ -1,9 +1,12 @@
 //! Where a cluster on this machine keeps its data and listens, unless it was told otherwise.
 
-use std::io::{self, Read as _, Write as _};
+use std::io;
 use std::net::TcpStream;
 use std::path::PathBuf;
 use std::time::Duration;
+
+use drydock_tls::plain_http;
+use http::Response;
 
 use crate::failure::Failure;
 use crate::options::ENDPOINT_DEFAULT;
@@ -23,26 +26,23 @@ pub fn default_path() -> Result<PathBuf, Failure> {
     Ok(data.join("drydock").join("up"))
 }
 
+/// A health endpoint whose response is larger, or takes longer, counts as unreachable.
 const RESPONSE_BYTES_MAX: u64 = 64 * 1_024;
-
-const RESPONSE_MAX: Duration = Duration::from_secs(5);
+const RESPONSE_MAX: Duration = Duration::from_secs(10);
 
 /// The usual published port, if a container's cluster answers there and no controller is at a default address. Other emulators use that
 /// port too, so it is tested before any request is sent.
-pub fn published_endpoint() -> Option<String> {
+pub async fn published_endpoint() -> Option<String> {
     if ENDPOINT_DEFAULT.split(',').any(|address| TcpStream::connect(address).is_ok()) {
         return None;
     }
     let address = format!("127.0.0.1:{AWS_PORT_DEFAULT}");
-    ask_health(&address).ok()?.contains("\"bytesHeld\"").then_some(address)
+    let health: serde_json::Value = serde_json::from_slice(ask_health(&address).await.ok()?.body()).ok()?;
+    health.pointer("/load/bytesHeld").map(|_| address)
 }
 
-/// The HTTP response of the health endpoint at an address.
-pub fn ask_health(address: &str) -> io::Result<String> {
-    let mut stream = TcpStream::connect(address)?;
-    stream.set_read_timeout(Some(RESPONSE_MAX))?;
-    stream.write_all(b"GET /_drydock/health HTTP/1.0\r\nHost: localhost\r\n\r\n")?;
-    let mut response = String::new();
-    stream.take(RESPONSE_BYTES_MAX).read_to_string(&mut response)?;
-    Ok(response)
+/// The response of the health endpoint at an address.
+pub async fn ask_health(address: &str) -> io::Result<Response<Vec<u8>>> {
+    let response = plain_http::get(address, "localhost", "/_drydock/health", RESPONSE_BYTES_MAX);
+    tokio::time::timeout(RESPONSE_MAX, Box::pin(response)).await?
 }

@@ -45,7 +45,7 @@ impl Request<'_> {
     /// `None` if a project that has no cluster is to be destroyed.
     pub(super) async fn connect(&self) -> Result<Option<Connection>, Failure> {
         if self.options.endpoint.is_some() {
-            return Ok(Some(Connection { client: Client::of(self.options)?, project: None }));
+            return Ok(Some(Connection { client: Client::of(self.options).await?, project: None }));
         }
         if projects::is_named(self.options) {
             return Ok(Some(Connection { client: shared::by_credentials(self).await?, project: None }));
@@ -106,8 +106,8 @@ impl Request<'_> {
 
     /// `None` if that cluster doesn't run.
     async fn client(&self, data_dir: Option<&Path>) -> Result<Option<Client>, Failure> {
-        let endpoint = projects::running_endpoint(data_dir).await?;
-        endpoint.is_some().then(|| Client::of(&Options { endpoint, ..self.options.clone() })).transpose()
+        let Some(endpoint) = projects::running_endpoint(data_dir).await? else { return Ok(None) };
+        Client::of(&Options { endpoint: Some(endpoint), ..self.options.clone() }).await.map(Some)
     }
 }
 

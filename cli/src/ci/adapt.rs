@@ -52,7 +52,7 @@ struct Adapted {
 /// The file is wrong, or the cluster doesn't answer.
 pub(super) async fn run(arguments: &Arguments) -> Result<(), Failure> {
     let options = Box::pin(drydock_local::projects::direct(&Options::of_environment())).await?;
-    let client = Client::of(&options)?;
+    let client = Client::of(&options).await?;
     let mut target = Target { client, cluster: Cluster::default(), has_s3_folder: arguments.has_s3_folder };
     let adapted = match (&arguments.task_definition[..], &arguments.service[..]) {
         ([file], []) => Box::pin(definition(&target, file, arguments)).await?,

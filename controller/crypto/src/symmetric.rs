@@ -1,9 +1,8 @@
 //! AES and HMAC.
 
 use aes_gcm_siv::aead::{Aead as _, Payload};
-use aes_gcm_siv::aes::cipher::BlockCipherDecrypt as _;
-use aes_gcm_siv::aes::{Aes256, Block};
 use aes_gcm_siv::{Aes256GcmSiv, KeyInit, Nonce};
+use aes_kw::KwpAes256;
 use ctutils::CtEq as _;
 use hmac::{Hmac, Mac};
 use sha2::{Sha224, Sha256, Sha384, Sha512};
@@ -11,8 +10,6 @@ use sha2::{Sha224, Sha256, Sha384, Sha512};
 use crate::{Error, Result, invalid};
 
 const NONCE_BYTES: usize = 12;
-/// RFC 5649's constant, which precedes the length of a wrapped key.
-const WRAP_MARK: u64 = 0xa659_59a6;
 
 /// Encrypts with AES-256-GCM-SIV. The result starts with its random nonce, and decrypts only with the same `context`.
 pub fn encrypt(key: &[u8], context: &[u8], plaintext: &[u8]) -> Result<Vec<u8>> {
@@ -52,25 +49,9 @@ pub fn verify_mac(key: &[u8], algorithm: &str, message: &[u8], claimed: &[u8]) -
     if is_equal { Ok(()) } else { Err(Error::Invalid) }
 }
 
-/// Unwraps a key of more than eight bytes by RFC 5649.
+/// Unwraps a key by RFC 5649.
 pub(crate) fn unwrap_key(key: &[u8], wrapped: &[u8]) -> Result<Vec<u8>> {
-    let cipher = Aes256::new_from_slice(key).map_err(invalid)?;
-    let ([first, words @ ..], []) = wrapped.as_chunks::<8>() else { return Err(Error::Invalid) };
-    let mut register = u64::from_be_bytes(*first);
-    let mut words = words.to_vec();
-    let count = words.len();
-    for step in (0..6 * count).rev() {
-        let word = &mut words[step % count];
-        let mut block = Block::default();
-        block[..8].copy_from_slice(&(register ^ (step as u64 + 1)).to_be_bytes());
-        block[8..].copy_from_slice(word.as_slice());
-        cipher.decrypt_block(&mut block);
-        register = u64::from_be_bytes(block[..8].try_into().map_err(invalid)?);
-        word.copy_from_slice(&block[8..]);
-    }
-    let length = usize::try_from(register & 0xffff_ffff).map_err(invalid)?;
-    let (material, padding) = words.as_flattened().split_at_checked(length).ok_or(Error::Invalid)?;
-    let is_intact =
-        count > 1 && register >> 32 == WRAP_MARK && padding.len() < 8 && padding.iter().all(|byte| *byte == 0);
-    if is_intact { Ok(material.to_vec()) } else { Err(Error::Invalid) }
+    let cipher = KwpAes256::new_from_slice(key).map_err(invalid)?;
+    let mut buffer = vec![0; wrapped.len()];
+    cipher.unwrap_key(wrapped, &mut buffer).map(<[u8]>::to_vec).map_err(invalid)
 }

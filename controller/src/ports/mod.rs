@@ -2,7 +2,6 @@
 
 pub(crate) mod aws;
 pub(crate) mod browsers;
-pub(crate) mod files;
 pub(crate) mod grpc;
 pub(crate) mod health;
 mod http2;

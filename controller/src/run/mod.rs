@@ -46,7 +46,6 @@ use crate::ports::aws::fallback::Fallbacks;
 use crate::ports::aws::gate::Gate;
 use crate::ports::aws::session::tickets::Tickets;
 use crate::ports::aws::shared::SharedPort;
-use crate::ports::files;
 use crate::ports::server::{serve_clients, serve_peers};
 use crate::replica::disk::Disk;
 use crate::replica::events::EventRing;
@@ -198,7 +197,7 @@ pub async fn run_on(
 fn served<'a>(config: Config, listeners: Listeners, mut shutdown: Shutdown<'a>) -> Served<'a> {
     Box::pin(async move {
         config.check()?;
-        files::raise();
+        drydock_tls::open_files::raise(crate::limits::FILES_WANTED);
         let (mut config, mut listeners) = (config, listeners);
         let address = config.api.listen;
         listeners.settle(&mut config).map_err(|source| RunError::Listen { port: "API", address, source })?;

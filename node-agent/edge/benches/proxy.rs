@@ -20,7 +20,6 @@ use drydock_edge::config::Config;
 use drydock_proto::edge::gateway_route::Backend;
 use drydock_proto::edge::{Gateway, GatewayKind, GatewayLink, GatewayRoute, GatewayStage, Table};
 use drydock_proto::elasticloadbalancingv2::ProtocolEnum;
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
 
@@ -119,8 +118,7 @@ impl Proxy {
 
 /// Opens so many connections with a request each, and leaves them open: KiB that the proxy holds more for each.
 async fn hold_idle(proxy: &Proxy, count: usize) -> Result<f64> {
-    let Rlimit { maximum, .. } = getrlimit(Resource::Nofile);
-    setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum })?;
+    drydock_tls::open_files::raise(u64::MAX);
     let before = proxy.resident_kib()?;
     let mut all = Vec::new();
     for _ in 0..count {

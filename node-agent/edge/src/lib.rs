@@ -22,7 +22,6 @@ mod link;
 mod low_ports;
 mod metered;
 mod metrics;
-mod open_files;
 mod outside;
 mod patience;
 mod ports;
@@ -105,7 +104,7 @@ pub async fn run_with(
         move |source| EdgeError::Folder { path, source }
     };
     let kept = Kept::within(&config.data_dir).map_err(folder(&config.data_dir))?;
-    let connections_max = CONNECTIONS_MAX.min(open_files::raise() / 3);
+    let connections_max = CONNECTIONS_MAX.min(claim_files() / 3);
     let logs = config.access_logs.as_deref();
     let edge = Edge::new(&config, connections_max);
     let edge = edge.map_err(folder(logs.unwrap_or(&config.data_dir)))?;
@@ -180,4 +179,12 @@ async fn first_table(news: &mut mpsc::Receiver<News>, kept: &Kept) -> Option<New
 
 fn host_name() -> String {
     rustix::system::uname().nodename().to_string_lossy().into_owned()
+}
+
+/// Raises the limit of open files, and returns it.
+fn claim_files() -> usize {
+    /// A client's connection takes one file, and the connection to its target takes two.
+    const FILES_WANTED: u64 = 65_536;
+    drydock_tls::open_files::raise(FILES_WANTED);
+    drydock_tls::open_files::granted(u64::MAX)
 }

@@ -50,7 +50,7 @@ pub struct Destination {
 /// How many requests this process can have in flight. Raises its limit of open files, and leaves half of them for other work.
 #[must_use]
 pub fn connections_max() -> usize {
-    crate::open_files::raise() / 2
+    crate::claim_files() / 2
 }
 
 impl Destination {

@@ -19,7 +19,8 @@ pub(super) struct Selection {
     pub(super) is_flat: bool,
 }
 
-/// Matches paths with a pattern that has `*`, `?` and `**`. `end` is an expression for the rest of a path.
+/// Matches paths with a pattern that has `*`, `?` and `**`. `end` is an expression for the rest of a path. `globset` has another
+/// language, in which `**.jar` stays within one folder, and `[id].js` isn't a plain name.
 fn matcher(pattern: &str, end: &str) -> Result<Regex, String> {
     let wildcards = [(r"\*\*/", "(.*/)?"), (r"\*\*", ".*"), (r"\*", "[^/]*"), (r"\?", "[^/]")];
     let expression =
@@ -97,9 +98,9 @@ impl Selection {
         }
         if is_zipped {
             let entries: Vec<_> = files.iter().map(|(name, mode, bytes)| (&**name, *mode, &**bytes)).collect();
-            return cloud.put_object(location, &zip::write(&entries).map_err(|error| error.to_string())?).await;
+            return cloud.put_object(location, zip::write(&entries).map_err(|error| error.to_string())?).await;
         }
-        for (name, _, bytes) in &files {
+        for (name, _, bytes) in files {
             cloud.put_object(&format!("{location}/{name}"), bytes).await?;
         }
         Ok(())

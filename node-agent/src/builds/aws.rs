@@ -1,5 +1,6 @@
 //! The few requests that a build makes to Drydock's AWS endpoint, as its service role.
 
+use std::io::ErrorKind;
 use std::time::{Duration, SystemTime};
 
 use aws_credential_types::Credentials;
@@ -8,12 +9,14 @@ use aws_sigv4::http_request::{
     sign,
 };
 use aws_sigv4::sign::v4::SigningParams;
+use bytes::Bytes;
 use drydock_model::published::{AWS_HOST, TASK_ENDPOINT};
 use drydock_model::zip::UNPACKED_BYTES_MAX;
+use drydock_tls::plain_http;
+use hyper::Request;
+use hyper::header::CONTENT_LENGTH;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Value, json};
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-use tokio::net::TcpStream;
 
 use crate::functions::runner::role_keys;
 
@@ -28,7 +31,7 @@ const ATTEMPT_MAX: Duration = Duration::from_mins(5);
 pub(super) trait Cloud {
     /// `location` is `BUCKET/KEY`.
     async fn get_object(&self, location: &str, version: Option<&str>) -> Result<Vec<u8>, String>;
-    async fn put_object(&self, location: &str, bytes: &[u8]) -> Result<(), String>;
+    async fn put_object(&self, location: &str, bytes: Vec<u8>) -> Result<(), String>;
     /// Calls an operation of a service that speaks AWS JSON.
     async fn call(&self, service: &str, target: &str, request: &Value) -> Result<Value, String>;
 
@@ -59,8 +62,14 @@ pub(super) trait Cloud {
 /// The endpoint that the agent has given to the task.
 pub(super) struct Endpoint;
 
-/// The request's line and headers.
-fn head(service: &str, line: [&str; 2], headers: &[(&str, &str)], body: &[u8], keys: [String; 3]) -> Option<String> {
+/// `line` is the method and the path.
+fn signed(
+    service: &str,
+    line: [&str; 2],
+    headers: &[(&str, &str)],
+    body: &Bytes,
+    keys: [String; 3],
+) -> Option<Request<Bytes>> {
     let ([method, path], [id, secret, token]) = (line, keys);
     let credentials = Credentials::builder().access_key_id(id).secret_access_key(secret).session_token(token);
     let (identity, region) =
@@ -74,25 +83,9 @@ fn head(service: &str, line: [&str; 2], headers: &[(&str, &str)], body: &[u8], k
     let request = SignableRequest::new(method, path, headers.iter().copied(), SignableBody::Bytes(body)).ok()?;
     let (signed, _) = sign(request, &parameters).ok()?.into_parts();
     let lines = headers.iter().copied().chain(signed.headers());
-    let start = format!("{method} {path} HTTP/1.0\r\ncontent-length: {}\r\n", body.len());
-    Some(lines.fold(start, |head, (name, value)| head + name + ": " + value + "\r\n") + "\r\n")
-}
-
-/// With HTTP/1.0, the response's body has no chunks and ends with the connection.
-async fn exchange(host: &str, head: &str, body: &[u8]) -> std::io::Result<(u16, Vec<u8>)> {
-    let (mut stream, mut response) = (TcpStream::connect(host).await?, Vec::new());
-    stream.write_all(head.as_bytes()).await?;
-    // A server that refuses a request may close the connection before it has read the body.
-    drop(stream.write_all(body).await);
-    stream.take(UNPACKED_BYTES_MAX + u64::from(u16::MAX)).read_to_end(&mut response).await?;
-    let end = response.windows(4).position(|bytes| bytes == b"\r\n\r\n").ok_or(std::io::ErrorKind::UnexpectedEof)?;
-    let (body, head) = (response.split_off(end + 4), String::from_utf8_lossy(&response).to_lowercase());
-    let length = head.lines().find_map(|line| line.strip_prefix("content-length:")?.trim().parse::<u64>().ok());
-    match length {
-        Some(length) if length > UNPACKED_BYTES_MAX => Ok((413, b"The object is too large.".to_vec())),
-        Some(length) if length > body.len() as u64 => Err(std::io::ErrorKind::UnexpectedEof.into()),
-        _ => Ok((head.split(' ').nth(1).and_then(|code| code.parse().ok()).unwrap_or(500), body)),
-    }
+    // hyper leaves out the length of an empty body, but S3 requires a length for every upload.
+    let request = Request::builder().method(method).uri(path).header(CONTENT_LENGTH, body.len());
+    lines.fold(request, |request, (name, value)| request.header(name, value)).body(body.clone()).ok()
 }
 
 /// The message of a refusal in XML, or else the whole body.
@@ -102,7 +95,7 @@ fn reason(body: &[u8]) -> String {
     format!("{:.1000}", message.map_or(&*text, |(message, _)| message))
 }
 
-async fn send(service: &str, line: [&str; 2], more: &[(&str, &str)], body: &[u8]) -> Result<Vec<u8>, String> {
+async fn send(service: &str, line: [&str; 2], more: &[(&str, &str)], body: Bytes) -> Result<Vec<u8>, String> {
     const NO_ENDPOINT: &str = "the task has no access to Drydock's AWS endpoint; see `settings.aws_endpoint_in_tasks`";
     let url = std::env::var("AWS_ENDPOINT_URL").map_err(|_| NO_ENDPOINT)?;
     // The runner must not depend on the resolver of the user's image.
@@ -110,20 +103,19 @@ async fn send(service: &str, line: [&str; 2], more: &[(&str, &str)], body: &[u8]
     let (host, mut problem) = (url.trim_start_matches("http://"), NO_ENDPOINT.to_owned());
     let headers = [&[("host", host)], more].concat();
     for _ in 0..ATTEMPTS_MAX {
-        if let Some(head) =
-            role_keys().await.and_then(|keys| head(service, line, &headers, body, keys.map(|(_, key)| key)))
+        if let Some(request) =
+            role_keys().await.and_then(|keys| signed(service, line, &headers, &body, keys.map(|(_, key)| key)))
         {
-            match tokio::time::timeout(ATTEMPT_MAX, exchange(host, &head, body))
-                .await
-                .unwrap_or_else(|late| Err(late.into()))
-            {
-                Ok((200, body)) => return Ok(body),
-                Ok((status, body)) => {
-                    problem = format!("{} (HTTP {status})", reason(&body));
-                    if status < 500 {
+            let attempt = Box::pin(plain_http::send(host, request, UNPACKED_BYTES_MAX));
+            match tokio::time::timeout(ATTEMPT_MAX, attempt).await.unwrap_or_else(|late| Err(late.into())) {
+                Ok(response) if response.status().is_success() => return Ok(response.into_body()),
+                Ok(response) => {
+                    problem = format!("{} (HTTP {})", reason(response.body()), response.status().as_u16());
+                    if !response.status().is_server_error() {
                         break;
                     }
                 }
+                Err(error) if error.kind() == ErrorKind::FileTooLarge => return Err(error.to_string()),
                 Err(error) => problem = error.to_string(),
             }
         }
@@ -136,12 +128,14 @@ impl Cloud for Endpoint {
     async fn get_object(&self, location: &str, version: Option<&str>) -> Result<Vec<u8>, String> {
         let mut path = format!("/{}", utf8_percent_encode(location, ESCAPED));
         path.extend(version.map(|version| format!("?versionId={}", utf8_percent_encode(version, NON_ALPHANUMERIC))));
-        send("s3", ["GET", &path], &[], &[]).await.map_err(|why| format!("s3://{location} can't be read: {why}"))
+        send("s3", ["GET", &path], &[], Bytes::new())
+            .await
+            .map_err(|why| format!("s3://{location} can't be read: {why}"))
     }
 
-    async fn put_object(&self, location: &str, bytes: &[u8]) -> Result<(), String> {
+    async fn put_object(&self, location: &str, bytes: Vec<u8>) -> Result<(), String> {
         let path = format!("/{}", utf8_percent_encode(location, ESCAPED));
-        send("s3", ["PUT", &path], &[], bytes)
+        send("s3", ["PUT", &path], &[], bytes.into())
             .await
             .map(drop)
             .map_err(|why| format!("s3://{location} can't be written: {why}"))
@@ -149,7 +143,7 @@ impl Cloud for Endpoint {
 
     async fn call(&self, service: &str, target: &str, request: &Value) -> Result<Value, String> {
         let headers = [("content-type", "application/x-amz-json-1.1"), ("x-amz-target", target)];
-        let response = send(service, ["POST", "/"], &headers, request.to_string().as_bytes()).await?;
+        let response = send(service, ["POST", "/"], &headers, request.to_string().into()).await?;
         serde_json::from_slice(&response).map_err(|error| error.to_string())
     }
 }

@@ -117,7 +117,7 @@ impl<C: Cloud> Build<'_, C> {
         let variables: serde_json::Value =
             names.iter().cloned().zip(self.expanded(shell, &references).await?).collect();
         let archive = zip::write(&[(EXPORTS_FILE, 0o100_644, variables.to_string().as_bytes())]);
-        self.cloud.put_object(location, &archive.map_err(|error| error.to_string())?).await
+        self.cloud.put_object(location, archive.map_err(|error| error.to_string())?).await
     }
 
     async fn upload(&self, shell: &Shell, wanted: &Artifacts, location: &str) -> Result<(), String> {

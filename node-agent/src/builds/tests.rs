@@ -14,8 +14,8 @@ impl Cloud for Memory {
         self.0.borrow().get(location).cloned().ok_or_else(|| format!("{location} is missing"))
     }
 
-    async fn put_object(&self, location: &str, bytes: &[u8]) -> Result<(), String> {
-        self.0.borrow_mut().insert(location.to_owned(), bytes.to_vec());
+    async fn put_object(&self, location: &str, bytes: Vec<u8>) -> Result<(), String> {
+        self.0.borrow_mut().insert(location.to_owned(), bytes);
         Ok(())
     }
 
@@ -29,7 +29,7 @@ async fn build(buildspec: &str) -> (Vec<&'static str>, String, BTreeMap<String, 
     let folder = tempfile::tempdir().unwrap();
     let cloud = Memory::default();
     let files = [("buildspec.yml", 0o100_644, buildspec.as_bytes()), ("app/main.c", 0o100_644, b"main")];
-    cloud.put_object("in/source.zip", &zip::write(&files).unwrap()).await.unwrap();
+    cloud.put_object("in/source.zip", zip::write(&files).unwrap()).await.unwrap();
     let variables = [("GIVEN".to_owned(), ("PLAINTEXT".to_owned(), "a 'b' $c".to_owned()))].into();
     let order =
         Order { source: "in/source.zip".to_owned(), artifacts: "out".to_owned(), variables, ..Order::default() };
@@ -62,7 +62,7 @@ artifacts:
 "#;
     let folder = tempfile::tempdir().unwrap();
     let cloud = Memory::default();
-    cloud.put_object("in/settings", &zip::write(&[("tag", 0o100_644, b"v2")]).unwrap()).await.unwrap();
+    cloud.put_object("in/settings", zip::write(&[("tag", 0o100_644, b"v2")]).unwrap()).await.unwrap();
     let order = Order {
         buildspec: buildspec.to_owned(),
         is_zipped: true,

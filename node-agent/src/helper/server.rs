@@ -12,7 +12,6 @@ use std::time::Duration;
 
 use drydock_proto::agent::Observations;
 use prost::Message as _;
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, BufReader};
 use tokio::net::{UnixListener, UnixStream};
 use tokio::sync::{Mutex, mpsc};
@@ -90,9 +89,7 @@ type InUse = mpsc::Sender<()>;
 /// # Errors
 /// The socket can't be opened, or no agent comes.
 pub async fn run(folder: &Path) -> io::Result<()> {
-    let files = getrlimit(Resource::Nofile);
-    // With fewer files it serves fewer connections.
-    let _ = setrlimit(Resource::Nofile, Rlimit { current: files.maximum, ..files });
+    drydock_tls::open_files::raise(u64::MAX);
     let opened = File::open(folder)?;
     let path = protocol::socket_in(&opened);
     // An earlier helper may have left its socket.

@@ -1,9 +1,11 @@
 //! Mutual TLS between controllers, agents, edges and the `drydock` command. A client knows its cluster by the digest of the root
 //! certificate, and a server by the role in the server's certificate, so addresses can change freely.
 //!
-//! The HTTP servers and proxies of all members also share [`EarlyResponses`] and [`Hearing`].
+//! The HTTP servers and proxies of all members also share [`EarlyResponses`], [`Hearing`] and [`open_files`], and their simple
+//! clients share [`plain_http`].
 //!
-//! This crate touches sockets and one file in the member's data folder. It decides nothing about permissions.
+//! This crate touches sockets, the process's limit of open files, and one file in the member's data folder. It decides nothing
+//! about permissions.
 
 pub mod authority;
 mod connections;
@@ -12,6 +14,8 @@ mod early_responses;
 mod enrolment;
 mod hearing;
 mod names;
+pub mod open_files;
+pub mod plain_http;
 mod secrets;
 mod stream;
 mod verifier;

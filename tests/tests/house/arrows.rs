@@ -202,6 +202,7 @@ const TABLE: &[Row] = &[
             "bytes",
             "hmac",
             "http",
+            "jiff",
             "percent-encoding",
             "prost-types",
             "regex",

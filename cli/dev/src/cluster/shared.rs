@@ -16,8 +16,8 @@ use super::{Request, free_ports, loopback_network, stopped_again};
 use crate::record;
 
 /// The cluster that commands reach by default, if it runs.
-fn by_default(request: &Request<'_>) -> Result<Option<Client>, Failure> {
-    let client = Client::of(request.options)?;
+async fn by_default(request: &Request<'_>) -> Result<Option<Client>, Failure> {
+    let client = Client::of(request.options).await?;
     // Credentials name their controllers, and those may run somebody's real services.
     let is_local = |address: &&String| address.parse::<SocketAddr>().is_ok_and(|address| address.ip().is_loopback());
     if let Some(address) = client.addresses().iter().find(|address| !is_local(address)) {
@@ -29,16 +29,16 @@ fn by_default(request: &Request<'_>) -> Result<Option<Client>, Failure> {
 }
 
 pub(super) async fn by_credentials(request: &Request<'_>) -> Result<Client, Failure> {
-    if by_default(request)?.is_none() {
+    if by_default(request).await?.is_none() {
         start(request, &Registry::read()?).await?;
     }
-    Client::of(request.options)
+    Client::of(request.options).await
 }
 
 async fn running(request: &Request<'_>, registry: &Registry) -> Result<Option<Client>, Failure> {
     match request.client(None).await? {
         // Ports that a project has reserved may lead to its cluster at any moment.
-        None if registry.first().is_none() => by_default(request),
+        None if registry.first().is_none() => by_default(request).await,
         client => Ok(client),
     }
 }

@@ -1,20 +1,13 @@
 //! Finds the cluster's AWS port, and makes sure that it belongs to this cluster before a tool is pointed at it.
 
-use std::time::Duration;
-
 use drydock_client::client::Kind;
 use drydock_client::context::Context;
 use drydock_client::failure::Failure;
+use drydock_client::local_cluster::ask_health;
 use drydock_client::tables;
 use drydock_proto::control::StatusRequest;
 use serde::Deserialize;
 use serde_json::json;
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-use tokio::net::TcpStream;
-
-/// An address whose response takes longer, or is larger, isn't used.
-const RESPONSE_MAX: Duration = Duration::from_secs(10);
-const RESPONSE_BYTES_MAX: u64 = 64 * 1_024;
 
 /// The verified AWS port.
 #[derive(Debug)]
@@ -49,7 +42,7 @@ impl Endpoint {
         let candidates = client.addresses().iter().map(String::as_str).chain(own_url);
         for candidate in candidates {
             let address = candidate.trim_start_matches("http://").trim_end_matches('/');
-            let Ok(Some(health)) = tokio::time::timeout(RESPONSE_MAX, health(address)).await else { continue };
+            let Some(health) = health(address).await else { continue };
             if status.controllers.iter().any(|controller| controller.id.to_string() == health.controller) {
                 health.fallback.admit(context)?;
                 let region = client.region().unwrap_or(&status.region).to_owned();
@@ -96,9 +89,5 @@ impl Fallback {
 
 /// `None` if anything other than an AWS port of Drydock is at the address.
 async fn health(address: &str) -> Option<Health> {
-    let mut stream = TcpStream::connect(address).await.ok()?;
-    stream.write_all(b"GET /_drydock/health HTTP/1.0\r\nHost: localhost\r\n\r\n").await.ok()?;
-    let mut response = String::new();
-    stream.take(RESPONSE_BYTES_MAX).read_to_string(&mut response).await.ok()?;
-    serde_json::from_str(response.split_once("\r\n\r\n")?.1).ok()
+    serde_json::from_slice(ask_health(address).await.ok()?.body()).ok()
 }

@@ -42,7 +42,7 @@ impl Fallbacks {
     /// # Errors
     /// An address is invalid.
     pub(crate) fn of(port: &AwsPort) -> Result<Self, ConfigError> {
-        let files = crate::ports::files::limit() / port.other_clouds().count().max(1);
+        let files = drydock_tls::open_files::granted(crate::limits::FILES_WANTED) / port.other_clouds().count().max(1);
         let own =
             port.service_endpoints.iter().map(|(name, url)| Ok((name.clone(), Some(OtherCloud::at(url, files)?))));
         Ok(Self {

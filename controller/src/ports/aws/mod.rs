@@ -70,7 +70,7 @@ use crate::access::grant::Grant;
 use crate::core::Core;
 use crate::limits::{API_MESSAGE_BYTES_MAX, AWS_BODY_MAX, AWS_BODY_READ_MAX};
 use crate::metrics::{self, Face};
-use crate::ports::{browsers, files};
+use crate::ports::browsers;
 
 /// Where Amazon's own agent asks for its session, at the endpoint that DiscoverPollEndpoint names.
 const AGENT_PATH: &str = "/ws";
@@ -104,7 +104,8 @@ pub(crate) async fn serve(
     fallbacks: Fallbacks,
     stop: CancellationToken,
 ) {
-    let (bounds, held) = (Bounds::of(files::limit()), Arc::clone(&core.held));
+    let bounds = Bounds::of(drydock_tls::open_files::granted(crate::limits::FILES_WANTED));
+    let held = Arc::clone(&core.held);
     let https = gate.https.clone();
     let streams = dashboard::Streams::new(stop.clone());
     let port = Port {

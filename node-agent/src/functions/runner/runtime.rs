@@ -15,10 +15,9 @@ use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse as _, Response};
 use drydock_model::lambda::{LAUNCH, Launch, RESPONSE_BYTES_MAX, VARIABLES, error_payload};
 use drydock_proto::agent::{FunctionCall, FunctionOutcome};
-use drydock_tls::TASK_TOKEN_PREFIX;
+use drydock_tls::{TASK_TOKEN_PREFIX, plain_http};
 use rustix::process::{Pid, Signal, kill_process_group};
 use serde_json::Value;
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::process::{Child, Command};
 use tokio::time::Instant;
 use tokio_util::task::AbortOnDropHandle;
@@ -33,6 +32,8 @@ const HIDDEN: [&str; 5] =
     [LAUNCH, VARIABLES, "ECS_AGENT_URI", "ECS_CONTAINER_METADATA_URI", "ECS_CONTAINER_METADATA_URI_V4"];
 /// The agent's endpoint in the task's network.
 const ENDPOINT: &str = "169.254.170.2";
+/// Bytes of the endpoint's response with a role's keys. A larger response counts as no keys.
+const KEYS_BYTES_MAX: u64 = 64 * 1_024;
 /// After this wait for the role's keys, the runtime starts without them. SDKs then ask the agent themselves.
 const KEYS_WAIT_MAX: Duration = Duration::from_secs(2);
 /// As on AWS, a runtime with an internal extension has this long after SIGTERM, and is then killed.
@@ -77,10 +78,8 @@ pub(crate) async fn role_keys() -> Option<[(&'static str, String); 3]> {
     std::env::var("AWS_ENDPOINT_URL")
         .ok()
         .filter(|url| url.contains(ENDPOINT) || url.contains(drydock_model::published::AWS_HOST))?;
-    let (mut stream, mut response) = (tokio::net::TcpStream::connect((ENDPOINT, 80)).await.ok()?, String::new());
-    stream.write_all(format!("GET {path} HTTP/1.0\r\nHost: {ENDPOINT}\r\n\r\n").as_bytes()).await.ok()?;
-    stream.read_to_string(&mut response).await.ok()?;
-    let keys: Value = serde_json::from_str(response.split_once("\r\n\r\n")?.1).ok()?;
+    let response = plain_http::get((ENDPOINT, 80), ENDPOINT, &path, KEYS_BYTES_MAX).await.ok()?;
+    let keys: Value = serde_json::from_slice(response.body()).ok()?;
     let names = [
         ("AWS_ACCESS_KEY_ID", "AccessKeyId"),
         ("AWS_SECRET_ACCESS_KEY", "SecretAccessKey"),

@@ -20,16 +20,17 @@ pub(super) fn announce(address: SocketAddr, console: &Console) {
 }
 
 /// A container that runs another command than `up` is healthy for as long as it runs.
-pub fn check() -> Result<(), Failure> {
+pub async fn check() -> Result<(), Failure> {
     let command =
         std::fs::read_to_string("/proc/1/cmdline").map_err(Failure::system("can't read the container's command"))?;
     if !command.split(['\0', ' ']).any(|word| word == "up") {
         return Ok(());
     }
     let address = std::fs::read_to_string(ADDRESS_FILE).map_err(Failure::system("the cluster isn't ready yet"))?;
-    let response = ask_health(&address).map_err(Failure::system(format!("{address} doesn't respond")))?;
-    match response.split(' ').nth(1) {
-        Some("200") => Ok(()),
-        _ => Err(Failure::Other(format!("{address} isn't healthy: {response:.100}"))),
+    let response = ask_health(&address).await.map_err(Failure::system(format!("{address} doesn't respond")))?;
+    if response.status().is_success() {
+        return Ok(());
     }
+    let body = String::from_utf8_lossy(response.body());
+    Err(Failure::Other(format!("{address} isn't healthy: {}: {body:.100}", response.status())))
 }

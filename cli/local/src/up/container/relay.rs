@@ -9,7 +9,6 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, copy_bidirectional_with_sizes};
 use tokio::net::{TcpListener, TcpStream, UnixListener, UnixStream};
 
@@ -27,9 +26,8 @@ pub(super) struct Socket(File);
 
 impl Socket {
     pub(super) fn in_folder(data_dir: &Path) -> io::Result<Self> {
-        // The controllers limit the connections, and each takes two files here. Newer engines start with a limit of 1,024.
-        let files = getrlimit(Resource::Nofile);
-        setrlimit(Resource::Nofile, Rlimit { current: files.maximum, ..files })?;
+        // The controllers limit the connections, and each takes two files here.
+        drydock_tls::open_files::raise(u64::MAX);
         let folder = data_dir.join("front");
         DirBuilder::new().recursive(true).mode(0o700).create(&folder)?;
         File::open(folder).map(Self)

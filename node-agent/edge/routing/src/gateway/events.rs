@@ -136,9 +136,7 @@ impl Call<'_> {
 
     /// Such as `09/Apr/2015:12:34:56 +0000`.
     fn time(&self) -> String {
-        let text = date::http(self.at);
-        let parts: Vec<&str> = text.split(' ').collect();
-        format!("{}:{} +0000", parts[1..4].join("/"), parts[4])
+        date::common_log(self.at)
     }
 
     /// In this format, a field without content is `null`.
