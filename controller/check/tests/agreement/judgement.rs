@@ -81,7 +81,7 @@ fn logical_ids(finding: &Finding) -> impl Iterator<Item = &str> {
 /// What the findings say about the resources that `is_meant` selects.
 fn prediction(findings: &[Finding], is_meant: impl Fn(&str) -> bool) -> Option<Agreement> {
     let agreement = |finding: &Finding| match finding.verdict() {
-        Verdict::WouldFailOnAws => Some(Agreement::Refused),
+        Verdict::WouldFailOnAws if REFUSALS.contains(&&*finding.name) => Some(Agreement::Refused),
         Verdict::NotChecked if finding.name != "stored-only" => Some(Agreement::LeftOpen),
         _ => (finding.name == RACE).then_some(Agreement::LeftOpen),
     };

@@ -9,8 +9,9 @@ use std::path::Path;
 
 use drydock_check::Finding;
 use drydock_check::offline::Stack;
-use drydock_cloudformation::{FILES, FROM_FILE};
-use drydock_kit::Query;
+use drydock_cloudformation::{FILES, FROM_FILE, Keys, PACKAGE, resolve};
+use drydock_kit::{MockKeyring, Next, Query};
+use drydock_leader::timers::Timers;
 use drydock_state::{Command, Key, Settings};
 use drydock_world::{World, ask, done};
 use judgement::{Agreement, End, STACK, Tally, judge};
@@ -32,6 +33,7 @@ fn deploy(sample: &Sample) -> End {
         ..*world.state.settings()
     };
     world.apply(Command::PutSettings(settings));
+    done(&mut world, "ecs:CreateCluster", json!({}));
     let parameters: Value = sample
         .parameters()
         .iter()
@@ -56,9 +58,25 @@ fn deploy(sample: &Sample) -> End {
     end
 }
 
+/// Unlike the world's own timers, these resolve dynamic references, as a controller does.
+fn run_timers(world: &mut World) {
+    let mut timers = Timers::default();
+    while let Some(mut due) = world.next_due(&mut timers, None) {
+        if let Next::Call { service, request, .. } = &mut due.action
+            && service != PACKAGE
+        {
+            resolve(&Keys::new(Query::new(&world.state, &due.scope), &MockKeyring(0)), request).unwrap();
+        }
+        let command = world.command_for(&due);
+        let home = std::mem::replace(&mut world.scope, (*due.scope).clone());
+        world.apply(command);
+        world.scope = home;
+    }
+}
+
 /// Lets ten seconds pass. Services are scaled to zero, so that they become stable without machines.
 fn advance(world: &mut World) {
-    world.run_timers();
+    run_timers(world);
     let query = Query::new(&world.state, &world.scope);
     let services: Vec<_> = world.state.all_services().map(|service| query.render_service(service)).collect();
     for service in services.iter().filter(|service| service.desired_count() > 0) {

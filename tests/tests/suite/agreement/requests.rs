@@ -81,6 +81,9 @@ async fn a_controller_refuses_the_creations_of_the_transcripts_as_the_offline_pa
             continue;
         }
         let request = Request::by_name(&ALL, package, operation, &as_from_a_client(&example.request))?;
+        if !request.is_write() {
+            continue;
+        }
         // A restored controller would send these to a server that the test hasn't started.
         if example.world.state.count_documents::<HttpDelivery>(&example.world.scope, "") > 0 {
             disagreements.push(format!("{}: the state has an HTTP request in its outbox", example.origin));
