@@ -180,6 +180,21 @@ impl<'a> Model<'a> {
         self.operations.get(operation)?.http.as_ref()
     }
 
+    /// The HTTP method of an operation of a REST protocol.
+    #[must_use]
+    pub fn method_of(&self, operation: &str) -> Option<&'a str> {
+        Some(self.http(operation)?.method)
+    }
+
+    /// The path of a request of a REST protocol. `segment` gives the text for a field, and the result is `None` if it gives none.
+    #[must_use]
+    pub fn path_of(&self, operation: &str, segment: &dyn Fn(&str) -> Option<String>) -> Option<String> {
+        self.http(operation)?.path.with_labels(&|label| {
+            let mut members = self.members(self.request(operation)?).iter();
+            segment(members.find(|member| member.place == MemberLocation::Path(label))?.name)
+        })
+    }
+
     /// The operation that a method and a path ask for, in REST protocols. `path` and `query` are as they came. Where several do,
     /// the one that says most of the path by name.
     #[must_use]

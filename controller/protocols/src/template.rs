@@ -49,6 +49,15 @@ impl<'a> Template<'a> {
         Some(Self { parts, query }).filter(|_| greedy <= 1)
     }
 
+    /// The path with a text in place of each label.
+    pub(crate) fn with_labels(&self, text_of: &dyn Fn(&str) -> Option<String>) -> Option<String> {
+        let segment = |part: &Part<'_>| match *part {
+            Part::Text(text) => Some(format!("/{text}")),
+            Part::Label(label) | Part::Greedy(label) => Some(format!("/{}", text_of(label)?)),
+        };
+        self.parts.iter().map(segment).collect()
+    }
+
     /// Lower for one that says more: where another one has ended, this one goes on.
     pub(crate) fn rank(&self) -> (Vec<u8>, Reverse<usize>) {
         let end = u8::MAX;

@@ -1,12 +1,9 @@
 //! Decides whether a known caller may make a request, on every port alike, and prepares the request's entry in the audit trail.
 
-use std::collections::BTreeMap;
-use std::sync::LazyLock;
-
-use drydock_access::permissions::{self, Permission};
 use drydock_access::roles::{self, is_among};
 use drydock_access::{agents, denied};
 use drydock_controller_hooks::host::caller::{Caller, Rights};
+use drydock_kit::authorization::Permission;
 use drydock_model::error::AwsError;
 use drydock_proto::control::Origin;
 use drydock_requests::Request;
@@ -47,10 +44,6 @@ const DATA_EVENTS: &[&str] = &[
 const RECORDED_READS: &str = "ecs:ExecuteCommand secretsmanager:BatchGetSecretValue secretsmanager:GetSecretValue ssm:GetParameter* \
     ssm:StartSession ssm:TerminateSession";
 
-/// The services' names in signatures, by package.
-static SIGNING: LazyLock<BTreeMap<&str, &str>> =
-    LazyLock::new(|| drydock_services::ALL.apis().map(|api| (api.package, api.signing)).collect());
-
 fn describe(origin: &mut Origin, permission: &Permission) {
     origin.action = permission.action.chars().take(AUDIT_TEXT_CHARS_MAX).collect();
     origin.resource = permission.resources.join(" ");
@@ -61,8 +54,7 @@ impl Core {
     /// Like [`Self::authorize`], for one of AWS's operations.
     pub(crate) fn authorize_request(&self, caller: &mut Caller, request: &Request) -> Result<(), AwsError> {
         let (package, operation) = request.name();
-        let signing = SIGNING.get(package).copied().unwrap_or(package);
-        let action = permissions::action(signing, operation);
+        let action = Permission::action_of(&drydock_services::ALL, package, operation);
         let is_recorded = if request.is_write() {
             !DATA_EVENTS.contains(&action.as_str())
         } else {
@@ -78,14 +70,14 @@ impl Core {
             fields => fields.unwrap_or_default(),
         };
         let state = &self.view.now().state;
-        let on_items = drydock_controller_hooks::dynamodb::permissions(state, &caller.scope, request.name(), &fields);
-        if !on_items.is_empty() {
-            return on_items.iter().try_for_each(|permission| self.authorize(&mut caller.clone(), permission));
+        let parts = Permission::of_parts(state, &caller.scope, package, operation, &fields);
+        if !parts.is_empty() {
+            return parts.iter().try_for_each(|permission| self.authorize(&mut caller.clone(), permission));
         }
-        self.authorize(caller, &Permission::of(state, &caller.scope, signing, operation, &fields))?;
+        self.authorize(caller, &Permission::of(state, &caller.scope, package, operation, &fields))?;
         // A user's role has no policies, and includes the passing of any role in the operations that it allows.
         if request.is_write() && matches!(caller.rights, Rights::Task(_) | Rights::Automation(_)) {
-            for permission in Permission::dependent(state, &caller.scope, signing, operation, &fields) {
+            for permission in Permission::dependent(state, &caller.scope, package, operation, &fields) {
                 // The trail has both the missing permission and the request that it has stopped.
                 self.authorize(&mut caller.clone(), &permission)
                     .inspect_err(|error| self.record(caller, Some(error.name.as_str())))?;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use drydock_access::permissions::Permission;
 use drydock_access::{Change, Denial, Trust, agents, denials, members};
 use drydock_check::Account;
-use drydock_check::permissions::Attempt;
+use drydock_check::permissions::{Attempt, first_lack};
 use drydock_controller_hooks::host::caller::{Caller, Rights};
 use drydock_kit::Query;
 use drydock_model::arn::{Scope, short_name};
@@ -60,26 +60,13 @@ pub(super) fn objection_to_role(
     keys: &Context,
 ) -> Option<String> {
     let state = &core.view.now().state;
-    let action = &permission.action_in_policies();
+    let action = permission.action_in_policies();
     let is_enforced = denials::is_enforced(state, action);
     if action == "sts:GetCallerIdentity" || (!is_enforced && Trust::of(state).task_role_mode(state) == "off") {
         return None;
     }
     let account = Account::new(Query::at(state, &core.scope, core.clock.now_ms()));
-    let mut first = None;
-    for resource in &permission.resources {
-        let attempt = Attempt { action, resource, keys, is_continuation: permission.is_continuation };
-        match attempt.lack(&account, role) {
-            // A lack that is only reported must not hide a Deny on a later resource.
-            Some(lack) if !lack.is_refused && is_enforced => first = first.or(Some((resource, lack))),
-            Some(lack) => {
-                first = Some((resource, lack));
-                break;
-            }
-            None => {}
-        }
-    }
-    let (resource, lack) = first?;
+    let (resource, lack) = first_lack(&account, role, permission, keys)?;
     let is_known = denials::find(state, &subject, action).is_some_and(|known| {
         known.at + DENIAL_RENEWAL_MS > core.clock.now_ms()
             && Attempt::recorded(&known, &Context::from_record(&known.context)).lack(&account, role).is_some()
@@ -88,7 +75,7 @@ pub(super) fn objection_to_role(
     if !is_known && core.next_schema() >= SCHEMA_STRICTER {
         let resource = resource.chars().filter(|letter| !letter.is_control()).take(AUDIT_TEXT_CHARS_MAX).collect();
         let context = keys.to_record(DENIAL_KEYS_BYTES_MAX);
-        tokio::spawn(remember(core.arc(), Denial { subject, action: action.clone(), resource, at: 0, context }));
+        tokio::spawn(remember(core.arc(), Denial { subject, action: action.to_owned(), resource, at: 0, context }));
     }
     lack.is_refused.then_some(lack.reason)
 }

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use drydock_access::{Denial, Trust, denials};
+use drydock_kit::authorization::Permission;
 use drydock_kit::{Query, Scope};
 use drydock_policy::{Arn, Context, Decision, Principal, Request, RolePolicies};
 
@@ -39,6 +40,37 @@ pub struct Lack {
     pub is_refused: bool,
 }
 
+/// The resource on which a role lacks a permission, with the lack. `keys` are the request's condition keys.
+#[must_use]
+pub fn first_lack<'a>(
+    account: &Account<'_>,
+    role: &str,
+    permission: &'a Permission,
+    keys: &Context,
+) -> Option<(&'a str, Lack)> {
+    let action = permission.action_in_policies();
+    let attempt = |action, resource| Attempt { action, resource, keys, is_continuation: permission.is_continuation };
+    let is_enforced = denials::is_enforced(account.query.state, action);
+    let former = permission.former.as_ref().filter(|_| !account.query.state.settings().like_aws);
+    let is_formerly_allowed = former.is_some_and(|former| {
+        former.resources.iter().all(|resource| attempt(&former.action, resource).lack(account, role).is_none())
+    });
+    let mut reported = None;
+    for resource in permission.resources.iter().map(String::as_str) {
+        let attempt = attempt(action, resource);
+        let Some(lack) = attempt.lack(account, role) else { continue };
+        if is_formerly_allowed && !attempt.is_denied_explicitly(account, role) {
+            continue;
+        }
+        if lack.is_refused || !is_enforced {
+            return Some((resource, lack));
+        }
+        // A lack that is only reported must not hide a Deny on a later resource.
+        reported.get_or_insert((resource, lack));
+    }
+    reported
+}
+
 impl<'a> Attempt<'a> {
     /// The attempt of a record, with the record's keys.
     #[must_use]
@@ -51,6 +83,13 @@ impl<'a> Attempt<'a> {
     #[must_use]
     pub fn lack(&self, account: &Account<'_>, role: &str) -> Option<Lack> {
         in_region_of(account, self.resource, |account| self.lack_in_region(account, role))
+    }
+
+    fn is_denied_explicitly(&self, account: &Account<'_>, role: &str) -> bool {
+        in_region_of(account, self.resource, |account| {
+            let decision = account.policies.role(account, role).map(|policies| self.decide(account, &policies).0);
+            matches!(decision, Some(Decision::Denied(refusal)) if refusal.statement.is_some())
+        })
     }
 
     fn lack_in_region(&self, account: &Account<'_>, role: &str) -> Option<Lack> {

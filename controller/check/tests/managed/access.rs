@@ -14,10 +14,10 @@ fn arn(resource: &str) -> String {
 
 /// Each role's name, with the service that gets the role.
 fn passed(deployed: &Deployed, operation: &str, request: Value) -> Vec<String> {
-    let permissions = Permission::to_pass_roles(&deployed.state, &deployed.scope, "ecs", operation, &request);
+    let permissions = Permission::dependent(&deployed.state, &deployed.scope, "ecs", operation, &request);
     let describe = |permission: &Permission| {
         let role = permission.resources[0].rsplit('/').next().unwrap();
-        format!("{role} to {}", permission.context()["iam:passedtoservice"].trim_end_matches(".amazonaws.com"))
+        format!("{role} to {}", permission.certain_keys["iam:passedtoservice"].trim_end_matches(".amazonaws.com"))
     };
     permissions.iter().map(describe).collect()
 }

@@ -3,9 +3,11 @@
 use drydock_access::permissions::Permission;
 use drydock_access::{Change, Trust, command};
 use drydock_check::Account;
-use drydock_check::permissions::{Attempt, admits_source};
+use drydock_check::permissions::{admits_source, first_lack};
 use drydock_kit::{Query, Scope};
 use drydock_policy::Context;
+use drydock_state::Command;
+use drydock_state::row::Settings;
 use drydock_world::{World, done, scope, text};
 use serde_json::{Value, json};
 
@@ -44,14 +46,11 @@ fn cluster(mode: &str, own: &[Value]) -> World {
 
 /// `allowed`, `reported` or `refused`. A record of the request must give the same result.
 fn outcome(world: &World, operation: &str, request: &Value) -> &'static str {
-    let (signing, name) = operation.split_once(':').unwrap();
-    let permission = Permission::of(&world.state, &world.scope, signing, name, request);
+    let (package, name) = operation.split_once(':').unwrap();
+    let permission = Permission::of(&world.state, &world.scope, package, name, request);
     let home = scope();
     let account = Account::new(Query::new(&world.state, &home));
-    let lack = |keys: &Context| {
-        let Permission { action, resources, is_continuation, .. } = &permission;
-        Attempt { action, resource: &resources[0], keys, is_continuation: *is_continuation }.lack(&account, ROLE)
-    };
+    let lack = |keys: &Context| first_lack(&account, ROLE, &permission, keys).map(|(_, lack)| lack);
     let keys = permission.live_keys();
     assert_eq!(lack(&keys), lack(&Context::from_record(&keys.to_record(2_048))));
     lack(&keys).map_or("allowed", |lack| if lack.is_refused { "refused" } else { "reported" })
@@ -228,4 +227,38 @@ fn a_source_is_admitted_only_as_its_own_service() {
         let account = Account::new(Query::new(&world.state, &world.scope));
         assert_eq!(admits_source(&account, &group, "sqs:SendMessage", &arn("sqs", "jobs")), is_admitted, "{service}");
     }
+}
+
+fn on_resource(effect: &str, resource: &str) -> Value {
+    json!({ "Effect": effect, "Action": "*", "Resource": resource })
+}
+
+#[test]
+fn a_policy_can_name_one_zone_or_one_service_of_cloud_map() {
+    let zone = "arn:aws:route53:::hostedzone/own".to_owned();
+    for (operation, resource) in
+        [("route53:GetHostedZone", zone), ("servicediscovery:GetService", arn("servicediscovery", "service/own"))]
+    {
+        let outcomes = |statements: &[Value]| {
+            let world = cluster("enforce", statements);
+            ["own", "other"].map(|id| outcome(&world, operation, &json!({ "Id": id })))
+        };
+        assert_eq!(outcomes(&[on_resource("Allow", &resource)]), ["allowed", "refused"]);
+        assert_eq!(outcomes(&[on_resource("Allow", "*"), on_resource("Deny", &resource)]), ["refused", "allowed"]);
+    }
+}
+
+#[test]
+fn a_policy_for_the_resource_that_a_release_asked_for_keeps_working() {
+    let service = on_resource("Allow", &arn("ecs", "service/default/web"));
+    let task_sets = arn("ecs", "task-set/default/web/*");
+    let update = |world: &World, name: &str| {
+        outcome(world, "ecs:UpdateTaskSet", &json!({ "service": name, "taskSet": "ecs-svc/1" }))
+    };
+    let mut released = cluster("enforce", std::slice::from_ref(&service));
+    assert_eq!([update(&released, "web"), update(&released, "other")], ["allowed", "refused"]);
+    assert_eq!(update(&cluster("enforce", &[on_resource("Allow", &task_sets)]), "web"), "allowed");
+    assert_eq!(update(&cluster("enforce", &[service, on_resource("Deny", &task_sets)]), "web"), "refused");
+    released.apply(Command::PutSettings(Settings { like_aws: true, ..*released.state.settings() }));
+    assert_eq!(update(&released, "web"), "refused");
 }

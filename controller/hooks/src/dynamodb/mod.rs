@@ -14,12 +14,11 @@ mod writes;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use drydock_access::permissions::Permission;
 use drydock_kit::proto::recorded;
 use drydock_kit::{SCHEMA_KEPT_DATA, Scope};
 use drydock_requests::{Request, Response};
 use drydock_state::{Command, State};
-use drydock_storage::dynamodb::{access, adoption, condition_keys};
+use drydock_storage::dynamodb::{access, adoption};
 use engine::Evaluation;
 use plan::Plan;
 use prost::Message as _;
@@ -36,8 +35,6 @@ use crate::{Client, Hooks, Host, Lane};
 const RELEASED: [&str; 3] = ["DeleteItem", "GetItem", "PutItem"];
 /// The timers' calls that run at a time. Further calls wait.
 const TIMER_CALLS_MAX: usize = 16;
-/// The parts of a request whose condition keys are read. AWS allows no more, so the engine refuses a larger request anyway.
-const ACCESSES_MAX: usize = 100;
 /// Longer JSON is parsed and written on a blocking thread.
 const INLINE_BYTES_MAX: usize = 64 * 1_024;
 
@@ -47,30 +44,6 @@ pub(super) struct DynamoDb {
     by_key: Worker,
     by_table: Worker,
     locks: locks::Locks,
-}
-
-/// The permissions for a request about items, which can need several actions. The list is empty for any other request.
-pub fn permissions(
-    state: &State,
-    scope: &Scope,
-    (package, operation): (&str, &str),
-    fields: &Value,
-) -> Vec<Permission> {
-    if package != "dynamodb" || !access::is_about_items(operation) {
-        return Vec::new();
-    }
-    let accesses = access::of(operation, fields);
-    let permission = |(action, resource): (&str, String)| Permission::on(&format!("dynamodb:{action}"), &resource);
-    if accesses.len() > ACCESSES_MAX {
-        let needed: BTreeSet<_> = accesses.iter().map(|access| (access.action, access.resource(scope))).collect();
-        return needed.into_iter().map(permission).collect();
-    }
-    let with_keys = |access: &access::Access<'_>| {
-        let mut permission = permission((access.action, access.resource(scope)));
-        permission.keys = condition_keys::of(state, scope, operation, fields, access);
-        permission
-    };
-    accesses.iter().map(with_keys).collect()
 }
 
 fn fields(request: &Request) -> Result<Value, ApiError> {

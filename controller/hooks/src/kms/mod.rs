@@ -7,11 +7,11 @@ use std::sync::Arc;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use drydock_access::permissions::Permission;
 use drydock_kit::Origin;
 use drydock_kit::table::rows::set;
 use drydock_kit::table::{Members, typed};
 use drydock_kit::{AwsError, Query, Scope, refused};
+use drydock_kms::authorization::to_reencrypt_to;
 use drydock_kms::uses::{self, Plan, Use, Work};
 use drydock_kms::{MaterialName, STORE_MATERIAL};
 use drydock_requests::{Request, Response};
@@ -114,7 +114,7 @@ impl Hooks for Kms {
         let Some(Plan { mut response, work, is_dry_run }) = planned? else { return Ok(None) };
         match &work {
             Work::ReEncrypt { destination, .. } => {
-                host.authorize(caller, &Permission::to_reencrypt_to(&destination.arn, &Value::Object(fields)))?
+                host.authorize(caller, &to_reencrypt_to(&destination.arn, &Value::Object(fields)))?
             }
             Work::WrappingKey { .. } => host.check_key()?,
             _ => {}

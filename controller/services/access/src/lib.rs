@@ -2,17 +2,14 @@
 //! digests and one sealed seed. A reset keeps all kinds of documents whose names start with `access:`.
 
 pub mod agents;
-mod condition_keys;
 pub mod denials;
 pub mod dismissals;
 pub mod local_projects;
 pub mod masks;
 pub mod members;
 pub mod outside;
-mod passed_roles;
 pub mod permissions;
 pub mod roles;
-pub mod session_target;
 pub mod tokens;
 pub mod users;
 

@@ -6,8 +6,6 @@ use drydock_access::{Change, Denial, agents, denials, masks, members, users};
 use drydock_model::resources::Available;
 use drydock_proto::control::User;
 use drydock_proto::ecs::RunTaskRequest;
-use drydock_state::Command;
-use drydock_state::row::Settings;
 use drydock_world::{World, done, scope};
 use serde_json::json;
 
@@ -16,7 +14,7 @@ const SECRET: &str = "arn:aws:secretsmanager:eu-west-1:123456789012:secret:login
 
 /// A world in which the instance `busy` has a task, and the instance `idle` has none.
 fn with_task() -> World {
-    let mut world = World::with(&[&drydock_access::SERVICE]);
+    let mut world = World::with(&[&drydock_access::SERVICE, &drydock_builtin::SERVICE]);
     world.cluster("default");
     for name in ["busy", "idle"] {
         world.join(name, Available { cpu: 1_024, memory_mib: 1_024, ..Available::default() }, "eu-west-1a");
@@ -75,16 +73,13 @@ fn requests_pass_their_own_roles_and_those_of_their_task_definitions() {
         ("ecs", "RunTask", overridden, vec![("other", "ecs-tasks"), ("execution", "ecs-tasks")]),
         ("ecs", "CreateService", json!({ "role": "a" }), vec![("a", "ecs")]),
         ("ecs", "DeregisterTaskDefinition", json!({ "taskDefinition": "web" }), vec![]),
-        ("events", "PutTargets", json!({ "Targets": [{ "RoleArn": "a" }, { "RoleArn": "" }] }), vec![("a", "events")]),
-        ("lambda", "CreateFunction", json!({ "Role": "a", "Tags": { "Role": "b" } }), vec![("a", "lambda")]),
-        ("cloudformation", "CreateStack", json!({ "RoleARN": "a" }), vec![("a", "cloudformation")]),
         ("sts", "AssumeRole", json!({ "RoleArn": "a" }), vec![]),
     ] {
-        let permissions = Permission::to_pass_roles(&world.state, &scope(), service, operation, &request);
+        let permissions = Permission::dependent(&world.state, &scope(), service, operation, &request);
         assert_eq!(permissions.len(), expected.len(), "{operation}");
         for (permission, (role, receiver)) in permissions.iter().zip(expected) {
             assert_eq!(permission.resources, [format!("{ROLES}/{role}")]);
-            assert_eq!(permission.context()["iam:passedtoservice"], format!("{receiver}.amazonaws.com"));
+            assert_eq!(permission.certain_keys["iam:passedtoservice"], format!("{receiver}.amazonaws.com"));
         }
     }
 }
@@ -135,19 +130,6 @@ fn a_closed_cluster_enforces_only_the_actions_that_reveal_other_tasks_data() {
     };
     assert_eq!(enforced(with_task()), [false, false, false]);
     assert_eq!(enforced(crate::closed("edge", 1, "")), [false, true, true]);
-}
-
-#[test]
-fn the_version_null_needs_the_action_for_versions_only_like_aws() {
-    let mut world = with_task();
-    let action = |world: &World, version: &str| {
-        let request = json!({ "Bucket": "files", "Key": "a", "VersionId": version });
-        Permission::of(&world.state, &scope(), "s3", "DeleteObject", &request).action
-    };
-    assert_eq!(action(&world, "null"), "s3:DeleteObject");
-    assert_eq!(action(&world, "abc"), "s3:DeleteObjectVersion");
-    world.apply(Command::PutSettings(Settings { like_aws: true, ..*world.state.settings() }));
-    assert_eq!(action(&world, "null"), "s3:DeleteObjectVersion");
 }
 
 #[test]

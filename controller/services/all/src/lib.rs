@@ -1,5 +1,6 @@
 //! The list of all services beside ECS.
 
+pub use drydock_builtin::session_target::SessionTarget;
 pub use drydock_daemons::{DaemonInEffect, in_effect as daemons_in_effect};
 /// The requests and responses of whoever starts machines.
 pub use drydock_ec2::proto::machines as machines_api;

@@ -1,6 +1,7 @@
 //! API Gateway. Tables hold the resources of HTTP APIs and REST APIs. A deployment freezes an API's routes, and every write that concerns
 //! a stage compiles the API to the document that edges serve. Requests to an API never enter the log.
 
+mod authorization;
 mod authorizers;
 mod backends;
 mod domains;
@@ -54,6 +55,7 @@ pub static SERVICE: Service = Service {
     resource_types: &[resource_types::TYPES, resource_types::parts::TYPES, resource_types::domains::TYPES],
     stored: stored::KINDS,
     taggable: tagged::TAGGABLE,
+    authorization: authorization::APIS,
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_STRICTER)
 };
 

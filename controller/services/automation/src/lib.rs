@@ -5,6 +5,7 @@
 //! desired count, or a due time.
 
 mod activation;
+mod authorization;
 mod calendar;
 mod cloudwatch;
 mod events;
@@ -74,6 +75,7 @@ pub static SERVICE: Service = Service {
         Taggable::table("events", &events::TABLE),
         Taggable::table("scheduler", &scheduler::TABLE),
     ],
+    authorization: authorization::APIS,
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_STRICTER)
 };
 

@@ -1,6 +1,8 @@
 //! The facts of the APIs whose operations the state implements itself: ECS, the parameters of Systems Manager, Secrets Manager and
 //! the groups of CloudWatch Logs.
 
+mod authorization;
+pub mod session_target;
 mod stored;
 mod tagged;
 
@@ -11,5 +13,6 @@ pub static SERVICE: Service = Service {
     stored: stored::KINDS,
     stored_in_tasks: stored::IN_TASKS,
     taggable: tagged::TAGGABLE,
+    authorization: authorization::APIS,
     ..Service::new(&[], &[], |_| SCHEMA_CALLS)
 };

@@ -5,6 +5,7 @@
 mod actors;
 mod adoption;
 mod api;
+mod authorization;
 pub mod catalog;
 mod changes;
 mod deferred;
@@ -105,6 +106,7 @@ pub static SERVICE: Service = Service {
     ],
     stored: stored::KINDS,
     taggable: tagged::TAGGABLE,
+    authorization: authorization::APIS,
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_STRICTER)
 };
 

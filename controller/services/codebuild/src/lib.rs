@@ -1,6 +1,7 @@
 //! CodeBuild. A table holds the projects. A build is a document whose timer starts one managed task, and waits for that task's end. The
 //! task's runner reads the buildspec, so nothing here parses YAML or touches a source.
 
+mod authorization;
 mod builds;
 mod lists;
 mod settings;
@@ -31,6 +32,7 @@ pub static SERVICE: Service = Service {
     resource_types: &[table::TYPES],
     stored: stored::KINDS,
     taggable: tagged::TAGGABLE,
+    authorization: authorization::APIS,
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_STRICTER)
 };
 

@@ -5,6 +5,7 @@
 mod alarms;
 mod applications;
 mod appspec;
+mod authorization;
 mod batches;
 mod configurations;
 mod deployments;
@@ -73,5 +74,6 @@ pub static SERVICE: Service = Service {
     resource_types: &[resource_types::TYPES],
     stored: stored::KINDS,
     taggable: &[Taggable::new("codedeploy", Notation::usual("ResourceArn")).listed_by(all_tagged)],
+    authorization: authorization::APIS,
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_CALLS)
 };

@@ -3,6 +3,7 @@
 
 mod action;
 pub mod artifacts;
+mod authorization;
 mod control;
 mod declaration;
 mod events;
@@ -51,6 +52,7 @@ pub static SERVICE: Service = Service {
     restrictions: &[&overview::STRUCTURE],
     resource_types: &[resource_types::TYPES],
     taggable: &[Taggable::table("codepipeline", &table::TABLE)],
+    authorization: authorization::APIS,
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_KEPT_DATA)
 };
 

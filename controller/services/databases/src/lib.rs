@@ -2,6 +2,7 @@
 //! the real engine; a row without a workload is only recorded. Drydock speaks no engine's protocol: the scripts in `scripts` do that work
 //! inside the engine's image.
 
+mod authorization;
 mod defaults;
 mod elasticache;
 mod engines;
@@ -40,6 +41,7 @@ pub static SERVICE: Service = Service {
         Taggable::table("rds", &rds::TABLE).written_by("AddTagsToResource", "RemoveTagsFromResource"),
         Taggable::table("elasticache", &elasticache::TABLE).written_by("AddTagsToResource", "RemoveTagsFromResource"),
     ],
+    authorization: authorization::APIS,
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_KEPT_DATA)
 };
 

@@ -1,6 +1,7 @@
 //! How tasks find each other: Cloud Map, Route 53, and the [`directory`] that resolvers get from both.
 
 pub mod api_targets;
+mod authorization;
 pub mod directory;
 mod resource_types;
 mod route53;
@@ -30,6 +31,7 @@ pub static SERVICE: Service = Service {
         route53::tagged::ZONES,
         route53::tagged::HEALTH_CHECKS,
     ],
+    authorization: authorization::APIS,
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_CALLS)
 };
 

@@ -5,6 +5,7 @@
 
 mod acl_entries;
 mod addresses;
+mod authorization;
 mod autoscaling;
 mod egress_only_gateways;
 mod endpoints;
@@ -127,6 +128,7 @@ pub static SERVICE: Service = Service {
     restrictions: &[&policy_rules::ENDPOINT],
     stored: stored::KINDS,
     taggable: tagged::TAGGABLE,
+    authorization: authorization::APIS,
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |path| match path {
         managed::STEP | volumes::STEP => SCHEMA_KEPT_DATA,
         _ => SCHEMA_CALLS,

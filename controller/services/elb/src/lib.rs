@@ -7,6 +7,7 @@ mod actions;
 mod arns;
 mod attributes;
 mod authentication;
+mod authorization;
 mod balancer_targets;
 mod capacity;
 mod certificates;
@@ -115,6 +116,7 @@ pub static SERVICE: Service = Service {
     resource_types: &[resource_types::TYPES],
     stored: stored::KINDS,
     taggable: tagged::TAGGABLE,
+    authorization: authorization::APIS,
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, first_schema)
 };
 

@@ -1,5 +1,6 @@
 //! IAM: roles with their policies, instance profiles and users.
 
+mod authorization;
 mod boundaries;
 mod documents;
 mod identity_types;
@@ -69,6 +70,7 @@ pub static SERVICE: Service = Service {
     ],
     stored: stored::KINDS,
     taggable: tagged::TAGGABLE,
+    authorization: authorization::APIS,
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, first_schema)
 };
 

@@ -34,18 +34,11 @@ pub(super) fn create_service_linked_role(
     check(request, &["aWSServiceName"])?;
     let (principal, suffix) = (request.aws_service_name(), request.custom_suffix());
     let invalid = |text: String| refused(Gap, "InvalidInputException", text);
-    let service = principal.strip_suffix(".amazonaws.com").filter(|service| !service.is_empty());
-    let service =
-        service.ok_or_else(|| invalid(format!("Cannot find Service Linked Role template for {principal}")))?;
+    let name = linked_role_name(principal, suffix)
+        .ok_or_else(|| invalid(format!("Cannot find Service Linked Role template for {principal}")))?;
     if principal == ECS && !suffix.is_empty() {
         return Err(invalid(format!("Custom suffix is not allowed for {ECS}")));
     }
-    let (first, rest) = service.split_at(1);
-    let title = NAMES
-        .iter()
-        .find(|(name, _)| *name == service)
-        .map_or_else(|| first.to_uppercase() + rest, |(_, title)| (*title).to_owned());
-    let name = format!("AWSServiceRoleFor{title}{}{suffix}", if suffix.is_empty() { "" } else { "_" });
     if (principal == ECS && apply.schema < SCHEMA_KEPT_DATA) || role(apply.state, apply.scope, &name).is_ok() {
         return Err(invalid(format!(
             "Service role name {name} has been taken in this account, please try a different suffix."
@@ -59,6 +52,17 @@ pub(super) fn create_service_linked_role(
         ..CreateRoleRequest::default()
     };
     Ok(CreateServiceLinkedRoleResponse { role: create_role(apply, &request)?.role })
+}
+
+/// `None` if the principal isn't that of a service.
+pub(crate) fn linked_role_name(principal: &str, suffix: &str) -> Option<String> {
+    let service = principal.strip_suffix(".amazonaws.com")?;
+    let (first, rest) = service.split_at_checked(1)?;
+    let title = NAMES
+        .iter()
+        .find(|(name, _)| *name == service)
+        .map_or_else(|| first.to_uppercase() + rest, |(_, title)| (*title).to_owned());
+    Some(format!("AWSServiceRoleFor{title}{}{suffix}", if suffix.is_empty() { "" } else { "_" }))
 }
 
 fn trust_policy(principal: &str) -> String {

@@ -4,6 +4,7 @@
 //! A read gets a version of the state.
 
 pub mod activation;
+pub mod authorization;
 pub mod blobs;
 pub mod functions;
 pub mod gateways;

@@ -10,6 +10,7 @@ use drydock_state::services::Services;
 use drydock_state::{Answer, Command};
 use prost::Message as _;
 
+use crate::authorization::Authorization;
 use crate::proto::recorded::WriteResourceRequest;
 use crate::table::{self, Table};
 use crate::taggable::Taggable;
@@ -97,6 +98,12 @@ impl Registry {
     /// All declarations for the Resource Groups Tagging API.
     pub fn taggable(&self) -> impl Iterator<Item = &'static Taggable> + use<> {
         self.services().flat_map(|service| service.taggable)
+    }
+
+    /// IAM's view of the API with this package.
+    #[must_use]
+    pub fn authorization(&self, package: &str) -> Option<&'static Authorization> {
+        self.services().flat_map(|service| service.authorization).find(|api| api.package == package)
     }
 
     /// All restrictions.

@@ -3,6 +3,7 @@
 use drydock_state::Answer;
 
 use crate::activation::Activatable;
+use crate::authorization::Authorization;
 use crate::resources::ResourceType;
 use crate::table::{Described, Table};
 use crate::taggable::Taggable;
@@ -21,6 +22,8 @@ pub struct Service {
     pub operations: &'static [&'static [Rpc]],
     /// The operations that tables declare.
     pub tables: &'static [&'static Table],
+    /// The IAM actions and resources of each of its APIs.
+    pub authorization: &'static [Authorization],
     /// Writes that only controllers make.
     pub internal: &'static [Internal],
     /// Refuses or changes the service's writes before they enter the log. A single operation of a table can also have
@@ -66,6 +69,7 @@ impl Service {
             apis: &[],
             operations: &[],
             tables: &[],
+            authorization: &[],
             internal: &[],
             on_leader: |_, _| Ok(()),
             restrictions: &[],

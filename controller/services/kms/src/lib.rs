@@ -1,6 +1,7 @@
 //! KMS. A table holds keys, aliases and grants, and a document holds each key's sealed material. This crate decides whether a request may
 //! use a key. The controller then does the cryptography as a read, so no plaintext enters the log.
 
+pub mod authorization;
 mod imports;
 mod key;
 mod lifecycle;
@@ -50,6 +51,7 @@ pub static SERVICE: Service = Service {
     ],
     resource_types: &[resource_types::TYPES],
     taggable: &[Taggable::table("kms", &table::TABLE).named_in("KeyId")],
+    authorization: authorization::APIS,
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_KEPT_DATA)
 };
 

@@ -289,7 +289,7 @@ fn create_grant(records: &Records<'_>, request: &Members) -> Result<Decided, Aws
 }
 
 /// A grant's token is its id here.
-fn resolve_grant_token(records: &Records<'_>, request: &mut Members) -> Result<(), AwsError> {
+pub(crate) fn resolve_grant_token(records: &Records<'_>, request: &mut Members) -> Result<(), AwsError> {
     if let Some(token) = request.remove("GrantToken") {
         let grant =
             records.all(records.kind(GRANT)).into_iter().find(|grant| grant.members.get("GrantId") == Some(&token));

@@ -3,6 +3,7 @@
 
 mod account;
 mod aliases;
+mod authorization;
 pub mod batches;
 mod configuration;
 mod destinations;
@@ -105,6 +106,7 @@ pub static SERVICE: Service = Service {
     resource_types: &[resource_types::TYPES],
     stored: stored::KINDS,
     taggable: tagged::TAGGABLE,
+    authorization: authorization::APIS,
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, first_schema)
 };
 

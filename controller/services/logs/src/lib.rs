@@ -1,6 +1,7 @@
 //! The parts of CloudWatch Logs around its groups and streams, and Firehose. The state has their configuration, and the leader moves the
 //! data with the pure steps of [`filters`] and [`firehose`].
 
+mod authorization;
 pub mod failures;
 pub mod filters;
 pub mod firehose;
@@ -68,6 +69,7 @@ pub static SERVICE: Service = Service {
             .named_in("DeliveryStreamName")
             .by_name(),
     ],
+    authorization: authorization::APIS,
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_KEPT_DATA)
 };
 

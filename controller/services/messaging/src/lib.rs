@@ -1,6 +1,7 @@
 //! SQS and SNS. Messages are part of the replicated state, so an acknowledged message survives whatever any write survives. The two
 //! services share a crate because a topic delivers to its queues within the entry of the Publish.
 
+mod authorization;
 mod batch;
 pub mod parts;
 mod payload;
@@ -60,6 +61,7 @@ pub static SERVICE: Service = Service {
     resource_types: &[resource_types::TYPES],
     stored: stored::KINDS,
     taggable: tagged::TAGGABLE,
+    authorization: authorization::APIS,
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_STRICTER)
 };
 

@@ -10,7 +10,7 @@ use drydock_proto::agent::RootCreation;
 use serde_json::{Value, json};
 
 const FILE_SYSTEM: &str = "file system";
-const MOUNT_TARGET: &str = "mount target";
+pub(crate) const MOUNT_TARGET: &str = "mount target";
 const ACCESS_POINT: &str = "access point";
 const POLICY: &str = "file system policy";
 

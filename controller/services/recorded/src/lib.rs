@@ -1,6 +1,7 @@
 //! Services whose resources are only recorded, so that whole stacks apply: what is created is given back exactly, changed and deleted,
 //! and has no other effect. Each service is a table (`drydock_kit::table`).
 
+mod authorization;
 mod cloudfront;
 mod codestar_connections;
 mod descriptions;
@@ -40,6 +41,7 @@ pub static SERVICE: Service = Service {
     restrictions: &[&policy_rules::FILE_SYSTEM, &policy_rules::SECRET],
     stored: stored::KINDS,
     taggable: tagged::TAGGABLE,
+    authorization: authorization::APIS,
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_CALLS)
 };
 

@@ -9,10 +9,10 @@ use drydock_kit::table::{
 use drydock_kit::{AwsError, Protocol};
 use serde_json::{Value, json};
 
-const WEB_ACL: &str = "web ACL";
-const IP_SET: &str = "IP set";
-const PATTERN_SET: &str = "regex pattern set";
-const RULE_GROUP: &str = "rule group";
+pub(crate) const WEB_ACL: &str = "web ACL";
+pub(crate) const IP_SET: &str = "IP set";
+pub(crate) const PATTERN_SET: &str = "regex pattern set";
+pub(crate) const RULE_GROUP: &str = "rule group";
 const ASSOCIATION: &str = "web ACL association";
 const LOGGING: &str = "logging configuration";
 

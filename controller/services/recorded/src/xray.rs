@@ -8,7 +8,7 @@ use drydock_kit::{AwsError, Protocol};
 use serde_json::{Value, json};
 
 const SEGMENT: &str = "segment";
-const GROUP: &str = "group";
+pub(crate) const GROUP: &str = "group";
 const RULE: &str = "sampling rule";
 const INVALID: &str = "InvalidRequestException";
 const A_GROUP: &str = r#"{ "Group": "{*}" }"#;
@@ -93,7 +93,7 @@ pub(super) const TABLE: Table = Table {
     limit: "RuleLimitExceededException",
 };
 
-fn name_in(_: &Records<'_>, name: &str) -> String {
+pub(crate) fn name_in(_: &Records<'_>, name: &str) -> String {
     name.split('/').nth(1).filter(|_| name.starts_with("arn:")).unwrap_or(name).to_owned()
 }
 

@@ -2,6 +2,7 @@
 //! definition, and each attempt of a Task state is a document whose timer makes the call.
 
 mod aliases;
+mod authorization;
 mod budget;
 mod calls;
 mod choices;
@@ -78,6 +79,7 @@ pub static SERVICE: Service = Service {
     restrictions: restrictions::ALL,
     stored: stored::KINDS,
     taggable: &[Taggable::table("states", &table::TABLE)],
+    authorization: authorization::APIS,
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |path| {
         if path == sdk::RESPONSE { SCHEMA_KEPT_DATA } else { SCHEMA_STRICTER }
     })

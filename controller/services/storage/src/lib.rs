@@ -1,6 +1,7 @@
 //! S3, ECR and DynamoDB. Their operations are declared by tables, and most have functions of their own. The bytes of objects and image
 //! layers never enter the state: the controllers keep them, and learn from [`blobs`] which bytes are in use.
 
+mod authorization;
 pub mod blobs;
 pub mod dynamodb;
 mod dynamodb_streams;
@@ -99,6 +100,7 @@ pub static SERVICE: Service = Service {
         Taggable::table("dynamodb", &dynamodb::TABLE),
         s3::tagged::BUCKETS,
     ],
+    authorization: authorization::APIS,
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |write| {
         if write == dynamodb::commit::ATTEMPT_IN_RESERVE { SCHEMA_FAIR_STORES } else { SCHEMA_KEPT_DATA }
     })

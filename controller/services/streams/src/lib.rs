@@ -1,6 +1,7 @@
 //! Kinesis Data Streams. The records are in the kit's shard log, so they are replicated and need no container.
 
 mod attachments;
+mod authorization;
 mod consumers;
 mod fields;
 mod listing;
@@ -36,6 +37,7 @@ pub static SERVICE: Service = Service {
     restrictions: &[&policy_rules::POLICY],
     stored: stored::KINDS,
     taggable: &[Taggable::table("kinesis", &table::KINESIS).listed_by(attachments::tagged)],
+    authorization: authorization::APIS,
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_KEPT_DATA)
 };
 

@@ -5,6 +5,7 @@ pub mod proto {
     include!(concat!(env!("OUT_DIR"), "/proto.rs"));
 }
 
+mod authorization;
 pub mod changes;
 
 use std::collections::BTreeSet;
@@ -37,6 +38,7 @@ pub static SERVICE: Service = Service {
         fault: "InternalServiceException",
     }],
     operations: &[OPERATIONS],
+    authorization: authorization::APIS,
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_KEPT_DATA)
 };
 

@@ -5,7 +5,6 @@ use drydock_access::permissions::Permission;
 use drydock_kit::resources::camel;
 use drydock_policy::Arn;
 use drydock_proto::ecs::{PropagateTags, RunTaskRequest};
-use drydock_storage::dynamodb::access;
 use serde_json::{Value, json};
 
 use super::unknown_action;
@@ -25,28 +24,30 @@ pub(super) fn request(
     fields: &Value,
 ) -> Vec<Call> {
     let (service, name) = operation.split_once(':').unwrap_or(("", operation));
-    let (signing, request) = match service {
-        "sfn" | "states" => ("states", camel(fields)),
+    let (package, request) = match service {
+        "sfn" | "states" => ("stepfunctions", camel(fields)),
         "cloudwatchlogs" => ("logs", camel(fields)),
         "ecs" | "ecr" | "codebuild" => (service, camel(fields)),
         "eventbridge" => ("events", fields.clone()),
-        "cloudwatch" => ("monitoring", fields.clone()),
-        "autoscaling" | "cloudformation" | "dynamodb" | "ec2" | "events" | "iam" | "lambda" | "rds" | "s3"
-        | "scheduler" | "secretsmanager" | "sns" | "sqs" | "ssm" => (service, fields.clone()),
+        "autoscaling" | "cloudformation" | "cloudwatch" | "dynamodb" | "ec2" | "events" | "iam" | "lambda" | "rds"
+        | "s3" | "scheduler" | "secretsmanager" | "sns" | "sqs" | "ssm" => (service, fields.clone()),
         _ => return vec![unknown_action(actor, purpose, operation)],
     };
     let mut name = name.to_owned();
     if let Some(initial) = name.get_mut(..1) {
         initial.make_ascii_uppercase();
     }
-    let mut calls = of_permissions(account, actor, purpose, (signing, &name), &request);
+    let mut calls = of_permissions(account, actor, purpose, (package, &name), &request);
     let scope = account.query.scope;
     let is_elsewhere = |url: &str| url.contains("://") && !url.contains(&scope.account);
     let is_unknown = entries(fields).any(|(field, _)| DYNAMIC_PLACES.contains(&field))
         || service == "s3" && ["Bucket.$", "Key.$"].iter().any(|field| fields.get(*field).is_some())
         || fields["QueueUrl"].as_str().is_some_and(is_elsewhere);
-    if is_unknown {
-        calls.iter_mut().for_each(|call| call.resource = None);
+    // The mapping has a `*` for the id of a group that it can't find, and for a name that it takes to be left out.
+    let is_partial = !fields.is_object() || entries(fields).any(|(field, _)| field.ends_with(".$"));
+    let is_guessed = |arn: &str| arn.contains(":*:") || is_partial && arn.ends_with('*') && !arn.contains(":stack/");
+    for call in calls.iter_mut().filter(|call| is_unknown || call.resource.as_deref().is_some_and(is_guessed)) {
+        call.resource = None;
     }
     calls
 }
@@ -61,33 +62,28 @@ fn of_permissions(
     account: &Account<'_>,
     actor: &Actor,
     purpose: &'static Purpose,
-    (signing, operation): (&str, &str),
+    (package, operation): (&str, &str),
     request: &Value,
 ) -> Vec<Call> {
     let query = &account.query;
-    let mut permissions = vec![Permission::of(query.state, query.scope, signing, operation, request)];
-    if signing == "dynamodb" && access::is_about_items(operation) {
-        let accesses = access::of(operation, request);
-        if !accesses.is_empty() {
-            let permission = |access: &access::Access<'_>| {
-                Permission::on(&format!("dynamodb:{}", access.action), &access.resource(query.scope))
-            };
-            permissions = accesses.iter().map(permission).collect();
-        } else if operation.contains("Transact") || operation.contains("Statement") {
+    let mut permissions = Permission::of_parts(query.state, query.scope, package, operation, request);
+    if permissions.is_empty() {
+        if package == "dynamodb" && (operation.contains("Transact") || operation.contains("Statement")) {
             // The actions follow from parts of the request that only an execution knows.
             return vec![unknown_action(actor, purpose, &format!("dynamodb:{operation}"))];
         }
+        permissions.push(Permission::of(query.state, query.scope, package, operation, request));
     }
-    permissions.extend(Permission::dependent(query.state, query.scope, signing, operation, request));
+    permissions.extend(Permission::dependent(query.state, query.scope, package, operation, request));
     let mut calls = Vec::new();
     for permission in permissions {
         for resource in &permission.resources {
             let action = permission.action_in_policies();
             let call = match resource.as_str() {
-                "*" => actor.calls_unknown(purpose, &action),
-                arn => actor.calls(purpose, &action, as_written(arn, request)),
+                "*" => actor.calls_unknown(purpose, action),
+                arn => actor.calls(purpose, action, as_written(arn, request)),
             };
-            calls.push(permission.context().iter().fold(call, |call, (key, value)| call.with_key(key, value)));
+            calls.push(permission.certain_keys.iter().fold(call, |call, (key, value)| call.with_key(key, value)));
         }
     }
     calls

@@ -133,7 +133,7 @@ fn the_roles_that_a_request_passes_are_found() {
         ("scheduler:CreateSchedule", json!({ "Target": { "RoleArn": ROLE } }), "app scheduler"),
         ("events:PutTargets", json!({ "Targets": [{ "RoleArn": "" }, { "RoleArn": ROLE }] }), "app events"),
         ("cloudformation:CreateChangeSet", json!({ "RoleARN": ROLE }), "app cloudformation"),
-        ("states:CreateStateMachine", json!({ "roleArn": ROLE }), "app states"),
+        ("stepfunctions:CreateStateMachine", json!({ "roleArn": ROLE }), "app states"),
         ("codebuild:StartBuild", json!({ "serviceRoleOverride": "builder" }), "builder codebuild"),
         ("lambda:CreateFunction", json!({ "Role": ROLE, "Tags": { "Role": "web" } }), "app lambda"),
         ("ecs:RunTask", json!({ "taskDefinition": "job" }), "app ecs-tasks"),
@@ -143,10 +143,10 @@ fn the_roles_that_a_request_passes_are_found() {
         ("sts:AssumeRole", json!({ "RoleArn": ROLE }), ""),
     ] {
         let (service, operation) = operation.split_once(':').unwrap();
-        let permissions = Permission::to_pass_roles(&world.state, &scope(), service, operation, &request);
+        let permissions = Permission::dependent(&world.state, &scope(), service, operation, &request);
         let found: Vec<_> = permissions
             .iter()
-            .map(|one| format!("{} {}", one.resources[0], one.context()["iam:passedtoservice"]))
+            .map(|one| format!("{} {}", one.resources[0], one.certain_keys["iam:passedtoservice"]))
             .collect();
         assert_eq!(
             found.concat().replace("arn:aws:iam::123456789012:role/", "").replace(".amazonaws.com", ""),
@@ -170,7 +170,7 @@ fn with_role() -> World {
 fn allows(world: &World, permission: &Permission) -> bool {
     let policies = read_role(&world.state, &scope(), "app").unwrap();
     let resource = Some(permission.resources[0].as_str()).filter(|resource| *resource != "*");
-    policies.decide_alone(&permission.action, resource, &Context::from_record(&permission.context()))
+    policies.decide_alone(&permission.action, resource, &Context::from_record(&permission.certain_keys))
         == Decision::Allowed
 }
 
@@ -204,7 +204,7 @@ fn the_conditions_of_the_usual_policies_for_running_tasks_are_evaluated() {
     let policy = "arn:aws:iam::aws:policy/service-role/AmazonEC2ContainerServiceEventsRole";
     done(world, "iam:AttachRolePolicy", json!({ "RoleName": "app", "PolicyArn": policy }));
     let passes = |service, request: Value| {
-        allows(world, &Permission::to_pass_roles(&world.state, &scope(), service, "Any", &request)[0])
+        allows(world, &Permission::dependent(&world.state, &scope(), service, "Any", &request)[0])
     };
     assert!(passes("ecs", json!({ "taskRoleArn": ROLE })));
     assert!(!passes("lambda", json!({ "Role": ROLE })));
@@ -222,9 +222,9 @@ fn the_requests_that_set_up_automation_name_their_resources() {
         ("events:CreateEventBus", json!({ "Name": "b" }), ":event-bus/b"),
         ("scheduler:CreateSchedule", json!({ "Name": "s" }), ":schedule/default/s"),
         ("scheduler:DeleteScheduleGroup", json!({ "Name": "g" }), ":schedule-group/g"),
-        ("states:CreateStateMachine", json!({ "name": "m" }), ":stateMachine:m"),
+        ("stepfunctions:CreateStateMachine", json!({ "name": "m" }), ":stateMachine:m"),
         ("rds:StopDBInstance", json!({ "DBInstanceIdentifier": "shop" }), ":db:shop"),
-        ("monitoring:DeleteAlarms", json!({ "AlarmNames": ["a"] }), ":cloudwatch:eu-west-1:123456789012:alarm:a"),
+        ("cloudwatch:DeleteAlarms", json!({ "AlarmNames": ["a"] }), ":cloudwatch:eu-west-1:123456789012:alarm:a"),
     ] {
         let (service, operation) = operation.split_once(':').unwrap();
         let resources = Permission::of(&world.state, &scope(), service, operation, &request).resources;
@@ -236,9 +236,9 @@ fn the_requests_that_set_up_automation_name_their_resources() {
 fn a_role_or_a_task_definition_that_is_only_named_is_checked_by_its_own_arn() {
     let world = &mut with_role();
     for (service, operation, field) in
-        [("states", "CreateStateMachine", "roleArn"), ("iam", "AddRoleToInstanceProfile", "RoleName")]
+        [("stepfunctions", "CreateStateMachine", "roleArn"), ("iam", "AddRoleToInstanceProfile", "RoleName")]
     {
-        let passed = Permission::to_pass_roles(&world.state, &scope(), service, operation, &json!({ field: "app" }));
+        let passed = Permission::dependent(&world.state, &scope(), service, operation, &json!({ field: "app" }));
         assert_eq!(passed[0].resources, ["arn:aws:iam::123456789012:role/team/app"]);
     }
     world.call(&drydock_world::definition("job", 128, 128)).unwrap();
@@ -252,10 +252,15 @@ fn policies_are_asked_for_the_actions_that_iam_has() {
         ("s3:PutPublicAccessBlock", "s3:PutBucketPublicAccessBlock"),
         ("s3:DeleteBucketEncryption", "s3:PutEncryptionConfiguration"),
         ("s3:DeleteBucketPolicy", "s3:DeleteBucketPolicy"),
-        ("apigateway:CreateApi", "apigateway:POST"),
+        ("apigatewayv2:ImportApi", "apigateway:PUT"),
+        ("apigatewayv2:CreateApi", "apigateway:POST"),
         ("apigateway:UpdateStage", "apigateway:PATCH"),
     ] {
-        assert_eq!(Permission::on(operation, "*").action_in_policies(), action);
+        let (package, name) = operation.split_once(':').unwrap();
+        assert_eq!(
+            Permission::of(&crate::world().state, &scope(), package, name, &json!({})).action_in_policies(),
+            action
+        );
     }
 }
 

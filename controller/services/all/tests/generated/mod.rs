@@ -1,5 +1,6 @@
 //! Tests of all operations of the registry. They start from the states and requests in the recorded logs of `replay`.
 
+mod authorization;
 mod mutation;
 pub(crate) mod player;
 mod policies;

@@ -24,7 +24,7 @@ use crate::cloudwatch::load_alarm;
 use crate::proto::state::AlarmWatch;
 use crate::resource::Fields as _;
 
-const TARGET: &str = "scalable target";
+pub(crate) const TARGET: &str = "scalable target";
 const POLICY: &str = "scaling policy";
 const ACTION: &str = "scheduled action";
 

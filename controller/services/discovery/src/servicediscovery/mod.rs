@@ -2,7 +2,7 @@
 
 pub(crate) mod instances;
 mod operations;
-mod queries;
+pub(crate) mod queries;
 mod registration;
 mod services;
 

@@ -98,7 +98,7 @@ pub(super) fn health_status(records: &Records<'_>, given: &Members) -> Answered 
 }
 
 /// The service that a request names by `NamespaceName` and `ServiceName`.
-fn discovered(records: &Records<'_>, given: &Members) -> Result<Members, AwsError> {
+pub(crate) fn discovered(records: &Records<'_>, given: &Members) -> Result<Members, AwsError> {
     let (name, service_name) = (text(given, "NamespaceName"), text(given, "ServiceName"));
     let mut namespaces = records.all(records.kind(NAMESPACE));
     namespaces.retain(|one| text(&one.members, "Properties.HttpProperties.HttpName") == name);

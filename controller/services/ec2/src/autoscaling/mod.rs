@@ -16,13 +16,13 @@ use drydock_kit::table::{By, Does, Endpoint, Kind, Operation, Pages, Records, Ta
 use drydock_kit::{Millis, Protocol, SCHEMA_KEPT_DATA, Scope, State};
 use ecs_config::with_ecs_config;
 
-const GROUP: &str = "group";
+pub(crate) const GROUP: &str = "group";
 const POLICY: &str = "scaling policy";
 const ACTION: &str = "scheduled action";
 const HOOK: &str = "lifecycle hook";
 const NOTIFICATION: &str = "notification";
 const WARM_POOL: &str = "warm pool";
-const CONFIGURATION: &str = "launch configuration";
+pub(crate) const CONFIGURATION: &str = "launch configuration";
 
 /// Its exception for nearly everything.
 const INVALID: &str = "ValidationError";

@@ -2,7 +2,7 @@
 
 mod attributes;
 pub(crate) mod metrics;
-mod moves;
+pub(crate) mod moves;
 mod overview;
 mod queues;
 mod receipts;

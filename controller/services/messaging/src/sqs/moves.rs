@@ -5,7 +5,7 @@ use base64::engine::general_purpose::STANDARD;
 use drydock_kit::Origin::{self, Aws};
 use drydock_kit::table::rows::{set, text};
 use drydock_kit::table::{Answered, Members, Records};
-use drydock_kit::{Apply, AwsError, ClockShift, Document, Leader, Next, Query, State, Timed, refused};
+use drydock_kit::{Apply, AwsError, ClockShift, Document, Leader, Next, Query, Scope, State, Timed, refused};
 use serde_json::json;
 
 use super::store::Queue;
@@ -94,9 +94,15 @@ fn can_move(source: &Queue<'_>, destination: &Queue<'_>) -> bool {
 }
 
 fn running(apply: &Apply<'_>, given: &Members) -> Result<(String, MessageMoveTask), AwsError> {
-    let name = STANDARD.decode(text(given, "TaskHandle")).ok().and_then(|name| String::from_utf8(name).ok());
-    let task = name.as_ref().and_then(|name| apply.state.document::<MessageMoveTask>(apply.scope, name));
-    name.zip(task.filter(|task| task.status == RUNNING)).ok_or_else(|| not_found(given, "TaskHandle"))
+    let found = find(apply.state, apply.scope, text(given, "TaskHandle"));
+    found.filter(|(_, task)| task.status == RUNNING).ok_or_else(|| not_found(given, "TaskHandle"))
+}
+
+/// The task with a handle, and its name in the state.
+pub(crate) fn find(state: &State, scope: &Scope, handle: &str) -> Option<(String, MessageMoveTask)> {
+    let name = String::from_utf8(STANDARD.decode(handle).ok()?).ok()?;
+    let task = state.document(scope, &name)?;
+    Some((name, task))
 }
 
 pub(super) fn screen_handle(_: &Leader<'_>, given: &mut Members) -> Result<(), AwsError> {

@@ -1,7 +1,6 @@
 //! StartSession and TerminateSession, for the containers that have ECS Exec.
 
 use drydock_access::permissions::Permission;
-use drydock_access::session_target::SessionTarget;
 use drydock_controller_hooks::host::caller::{Caller, Rights};
 use drydock_controller_hooks::host::errors::ApiError;
 use drydock_kit::Origin::{self, Aws, Gap};
@@ -12,6 +11,7 @@ use drydock_proto::ecs::DescribeTasksRequest;
 use drydock_proto::ssm::{
     StartSessionRequest, StartSessionResponse, TerminateSessionRequest, TerminateSessionResponse,
 };
+use drydock_services::SessionTarget;
 use drydock_state::query::{ExecPlace, Query};
 
 use super::channel::SessionType;

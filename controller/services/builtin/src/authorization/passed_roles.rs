@@ -1,7 +1,7 @@
-//! The roles that a request hands to a service. The caller needs `iam:PassRole` for each of them.
+//! The roles that a request hands to ECS or to its tasks.
 
-use drydock_kit::{Query, Scope, State};
-use drydock_model::arn::partition;
+use drydock_kit::Query;
+use drydock_kit::authorization::{ApiRequest, PassedRole};
 use drydock_proto::Operation;
 use drydock_proto::ecs::{self, DescribeTaskDefinitionRequest, TaskDefinition};
 use prost::Message as _;
@@ -9,11 +9,8 @@ use serde_json::Value;
 
 /// The roles that a task gets, from its overrides or else from its task definition.
 const TASK_ROLES: [&str; 2] = ["taskRoleArn", "executionRoleArn"];
-/// The structures and lists that are searched for roles. Others may be maps with users' own keys.
-const NESTED: [&str; 12] = [
-    "Target",
-    "Targets",
-    "LifecycleHookSpecificationList",
+/// The structures and lists that can have roles.
+const NESTED: &[&str] = &[
     "advancedConfiguration",
     "deploymentConfiguration",
     "lifecycleHooks",
@@ -21,80 +18,19 @@ const NESTED: [&str; 12] = [
     "managedEBSVolume",
     "managedInstancesProvider",
     "volumeConfigurations",
-    "pipeline",
-    "buildBatchConfig",
 ];
 
-/// A role, and the service that will use it.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct PassedRole {
-    pub(crate) arn: String,
-    /// Such as `ecs-tasks.amazonaws.com`.
-    pub(crate) service: String,
-}
-
-pub(crate) fn of(state: &State, scope: &Scope, signing: &str, operation: &str, request: &Value) -> Vec<PassedRole> {
-    let mut fields = Vec::new();
-    match (signing, operation) {
-        ("iam", "AddRoleToInstanceProfile") => {
-            fields.extend(request["RoleName"].as_str().map(|role| ("RoleName", role.to_owned())))
-        }
-        // The other requests of these services are about roles, and pass none.
-        ("iam" | "sts", _) => {}
-        ("firehose", _) => collect_for_firehose(request, &mut fields),
-        _ => collect(request, &mut fields),
-    }
-    if signing == "ecs" {
-        fields.extend(implied(&Query::new(state, scope), operation, request));
-    }
-    let passed = |(field, role): (&str, String)| {
-        let service = match signing {
-            "ecs" if TASK_ROLES.contains(&field) => "ecs-tasks",
-            "iam" => "ec2",
-            other => other,
-        };
-        // A name alone finds its role under any path, so the permission must be for that role's own ARN.
-        let arn = match state.ask(|service| service.role_arn(state, scope, &role)) {
-            Some(arn) => arn,
-            None if role.starts_with("arn:") => role,
-            None => format!("arn:{}:iam::{}:role/{role}", partition(&scope.region), scope.account),
-        };
-        PassedRole { arn, service: format!("{service}.amazonaws.com") }
-    };
-    fields.into_iter().filter(|(_, role)| !role.is_empty()).map(passed).collect()
-}
-
-fn names_role(field: &str) -> bool {
-    matches!(field, "role" | "Role" | "roleArn" | "serviceRole" | "serviceRoleOverride")
-        || field.ends_with("RoleArn")
-        || field.ends_with("RoleARN")
-}
-
-fn collect<'a>(value: &'a Value, found: &mut Vec<(&'a str, String)>) {
-    for item in value.as_array().into_iter().flatten() {
-        collect(item, found);
-    }
-    for (field, value) in value.as_object().into_iter().flatten() {
-        match value {
-            Value::String(role) if names_role(field) => found.push((field, role.clone())),
-            _ if NESTED.contains(&field.as_str()) => collect(value, found),
-            _ => {}
-        }
-    }
-}
-
-/// Firehose has roles at every depth, also among the parameters of its processors.
-fn collect_for_firehose(value: &Value, found: &mut Vec<(&str, String)>) {
-    let field = if value["ParameterName"] == "RoleArn" { "ParameterValue" } else { "RoleARN" };
-    found.extend(value[field].as_str().map(|role| (field, role.to_owned())));
-    let fields = value.as_object().into_iter().flat_map(|fields| fields.values());
-    for inner in fields.chain(value.as_array().into_iter().flatten()) {
-        collect_for_firehose(inner, found);
-    }
+pub(super) fn of(request: &ApiRequest<'_>) -> Vec<PassedRole> {
+    let mut fields: Vec<_> =
+        request.role_fields(NESTED).into_iter().map(|(field, role)| (field, role.to_owned())).collect();
+    fields.extend(implied(&request.query(), request.operation, request.fields));
+    let passed =
+        |(field, role)| PassedRole { role, service: if TASK_ROLES.contains(&field) { "ecs-tasks" } else { "ecs" } };
+    fields.into_iter().map(passed).collect()
 }
 
 /// The task definition that a request names. ECS refuses one that doesn't exist in its own words.
-pub(crate) fn task_definition(query: &Query<'_>, request: &Value) -> Option<TaskDefinition> {
+pub(super) fn task_definition(query: &Query<'_>, request: &Value) -> Option<TaskDefinition> {
     let task_definition =
         request["taskDefinition"].as_str().or_else(|| request["taskDefinitionArn"].as_str()).map(str::to_owned);
     query
@@ -145,7 +81,7 @@ fn kept_by_update(query: &Query<'_>, request: &Value) -> Vec<(&'static str, Stri
 }
 
 /// The daemon task definition with a family, a revision or an ARN.
-pub(crate) fn daemon_definition(query: &Query<'_>, name: &str) -> Option<ecs::DaemonTaskDefinition> {
+pub(super) fn daemon_definition(query: &Query<'_>, name: &str) -> Option<ecs::DaemonTaskDefinition> {
     let request = ecs::DescribeDaemonTaskDefinitionRequest { daemon_task_definition: Some(name.to_owned()) };
     read(query, &request)?.daemon_task_definition
 }

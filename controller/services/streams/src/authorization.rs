@@ -1,0 +1,28 @@
+//! The IAM actions and resources of Kinesis.
+
+use drydock_kit::authorization::Source::{self, Custom, Names};
+use drydock_kit::authorization::{ApiRequest, Authorization, Row, on};
+
+pub(crate) const APIS: &[Authorization] = &[Authorization::new("kinesis", ROWS)];
+
+const NAMED: Source = Names("stream/", "StreamName StreamARN ConsumerARN ResourceARN");
+
+const ROWS: &[Row] = &[
+    on("DescribeLimits ListStreams", &[]),
+    on("ListShards", &[NAMED, Custom(|request| stream_of_token(request, "NextToken"))]),
+    on("GetRecords", &[NAMED, Custom(|request| stream_of_token(request, "ShardIterator"))]),
+    on("DeregisterStreamConsumer DescribeStreamConsumer", &[Custom(consumer)]).formerly(&[NAMED]),
+    on("*", &[NAMED]),
+];
+
+/// These tokens start with the name of their stream.
+fn stream_of_token(request: &ApiRequest<'_>, field: &str) -> Vec<String> {
+    let names = request.texts(field).filter_map(|token| token.trim_matches('"').split('/').next());
+    names.map(|name| request.arn("stream/", name)).collect()
+}
+
+/// A consumer's ARN ends with the time of its registration, which a request by name doesn't have.
+fn consumer(request: &ApiRequest<'_>) -> Vec<String> {
+    let found = request.look_up("DescribeStreamConsumer", request.fields, "ConsumerDescription.ConsumerARN");
+    if found.is_empty() { request.resources(&[NAMED]) } else { found }
+}
