@@ -43,9 +43,9 @@ pub(super) fn request(
     let is_unknown = entries(fields).any(|(field, _)| DYNAMIC_PLACES.contains(&field))
         || service == "s3" && ["Bucket.$", "Key.$"].iter().any(|field| fields.get(*field).is_some())
         || fields["QueueUrl"].as_str().is_some_and(is_elsewhere);
-    // The mapping has a `*` for the id of a group that it can't find, and for a name that it takes to be left out.
-    let is_partial = !fields.is_object() || entries(fields).any(|(field, _)| field.ends_with(".$"));
-    let is_guessed = |arn: &str| arn.contains(":*:") || is_partial && arn.ends_with('*') && !arn.contains(":stack/");
+    // The mapping has a `*` for an id that it can't find, and for a name that it takes to be left out. Here the input may give that name,
+    // or its field may have the spelling of the SDK for Java, as in `DbInstanceIdentifier`. Stacks and revisions have their names.
+    let is_guessed = |arn: &str| arn.contains('*') && !arn.contains(":stack/") && !arn.contains("task-definition/");
     for call in calls.iter_mut().filter(|call| is_unknown || call.resource.as_deref().is_some_and(is_guessed)) {
         call.resource = None;
     }
