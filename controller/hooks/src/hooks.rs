@@ -1,6 +1,6 @@
 //! The places at which a service can take part in a controller's work. The defaults are those of a pure service.
 
-use drydock_access::permissions::Permission;
+use drydock_kit::authorization::Permission;
 use drydock_kit::{Leader, Query, Requester};
 use drydock_leader::timers::Due;
 use drydock_model::arn::Scope;

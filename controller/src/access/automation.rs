@@ -2,9 +2,9 @@
 
 use drydock_access::Denial;
 use drydock_access::denials::{self, Automation};
-use drydock_access::permissions::Permission;
 use drydock_check::Account;
 use drydock_check::permissions::admits_source;
+use drydock_kit::authorization::Permission;
 use drydock_kit::{Actor, Millis, Query, Scope, ServiceProblem, State};
 
 use super::task_roles;

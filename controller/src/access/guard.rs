@@ -8,10 +8,10 @@ use std::sync::{Arc, LazyLock};
 use std::task::{Context, Poll};
 
 use drydock_access::MemberRow;
-use drydock_access::permissions::Permission;
 use drydock_access::roles::Audience;
 use drydock_controller_hooks::host::caller::{Caller, Rights};
 use drydock_controller_hooks::host::errors::ApiError;
+use drydock_kit::authorization::Permission;
 use drydock_tls::{Name, Role};
 use futures_util::future::{BoxFuture, Either};
 use http::request::Parts;

@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
-use drydock_access::permissions::Permission;
 use drydock_access::{Change, Denial, Trust, agents, denials, members};
 use drydock_check::Account;
 use drydock_check::permissions::{Attempt, first_lack};
 use drydock_controller_hooks::host::caller::{Caller, Rights};
 use drydock_kit::Query;
+use drydock_kit::authorization::Permission;
 use drydock_model::arn::{Scope, short_name};
 use drydock_policy::Context;
 use drydock_proto::control::MissingPermission;

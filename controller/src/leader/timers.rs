@@ -5,12 +5,12 @@ use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::time::Duration;
 
-use drydock_access::permissions::Permission;
 use drydock_controller_hooks::host::answers::unexpected;
 use drydock_controller_hooks::host::caller::Caller;
 use drydock_controller_hooks::host::errors::ApiError;
 use drydock_controller_hooks::{Hooks, Lane, restrictions};
 use drydock_kit::Call;
+use drydock_kit::authorization::Permission;
 use drydock_leader::limits::TIMER_PAUSE_MS;
 use drydock_leader::timers::{Due, Timers, Turn};
 use drydock_requests::entrance;

@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use drydock_access::permissions::Permission;
 use drydock_controller_hooks::host::answers::Answer;
 use drydock_controller_hooks::host::blobs::{BlobError, Kept};
 use drydock_controller_hooks::host::caller::Caller;
@@ -15,6 +14,7 @@ use drydock_controller_hooks::host::settings::BootstrapSettings;
 use drydock_controller_hooks::host::vault::Vault;
 use drydock_controller_hooks::host::view::{Version, View};
 use drydock_controller_hooks::{Host, Services};
+use drydock_kit::authorization::Permission;
 use drydock_kit::blobs::Blob;
 use drydock_model::arn::Scope;
 use drydock_model::error::AwsError;

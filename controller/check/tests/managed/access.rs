@@ -1,7 +1,7 @@
 //! The permissions of requests. These tests are here because they need the resources of several services.
 
-use drydock_access::permissions::Permission;
 use drydock_access::roles::objection;
+use drydock_kit::authorization::Permission;
 use drydock_proto::control::User;
 use serde_json::{Value, json};
 

@@ -1,9 +1,9 @@
 //! Live requests, decided by the policies of their roles and of their resources.
 
-use drydock_access::permissions::Permission;
 use drydock_access::{Change, Trust, command};
 use drydock_check::Account;
 use drydock_check::permissions::{admits_source, first_lack};
+use drydock_kit::authorization::Permission;
 use drydock_kit::{Query, Scope};
 use drydock_policy::Context;
 use drydock_state::Command;

@@ -3,8 +3,8 @@
 pub mod issuers;
 pub mod registries;
 
-use drydock_access::permissions::Permission;
 use drydock_kit::Origin;
+use drydock_kit::authorization::Permission;
 use drydock_kit::refused;
 use drydock_requests::Request;
 use drydock_services::ALL;

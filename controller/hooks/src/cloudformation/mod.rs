@@ -2,9 +2,9 @@
 
 mod custom_resources;
 
-use drydock_access::permissions::Permission;
 use drydock_cloudformation::{CALL_KIND, Keys, PACKAGE, actor, resolve, wanted_file};
 use drydock_kit::Origin::{self, Gap};
+use drydock_kit::authorization::Permission;
 use drydock_kit::{Actor, Next, refused};
 use drydock_leader::timers::Due;
 use drydock_model::error::AwsError;

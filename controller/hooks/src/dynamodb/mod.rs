@@ -11,7 +11,6 @@ mod upgrade;
 mod worker;
 mod writes;
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use drydock_kit::proto::recorded;

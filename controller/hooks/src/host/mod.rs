@@ -18,7 +18,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use drydock_access::permissions::Permission;
+use drydock_kit::authorization::Permission;
 use drydock_kit::blobs::Blob;
 use drydock_kit::proto::recorded;
 use drydock_model::arn::Scope;

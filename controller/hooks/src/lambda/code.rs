@@ -1,9 +1,9 @@
 //! Keeps a function's code and variables out of the log: a zip becomes a blob, an image is pinned, and the variables are sealed.
 
 use bytes::Bytes;
-use drydock_access::permissions::Permission;
 use drydock_check::{Account, Unreadable};
 use drydock_kit::Origin::{self, Aws, Gap};
+use drydock_kit::authorization::Permission;
 use drydock_kit::keyring::open_secret;
 use drydock_kit::{Restriction, refused};
 use drydock_lambda::proto::lambda::{

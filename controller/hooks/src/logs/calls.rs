@@ -1,6 +1,6 @@
 //! The steps that filters and Firehose streams share: calls on their behalf, heavy work, and reports of failures.
 
-use drydock_access::permissions::Permission;
+use drydock_kit::authorization::Permission;
 use drydock_kit::{Actor, Query, Scope};
 use drydock_logs::failures;
 use drydock_requests::Request;

@@ -214,7 +214,7 @@ impl Delivery {
 
     async fn read(&self, plan: &Arc<Plan>) -> Result<Batch, ApiError> {
         if let Some(role) = &plan.source_role {
-            let permission = drydock_access::permissions::Permission::on("kinesis:GetRecords", &self.progress.source);
+            let permission = drydock_kit::authorization::Permission::on("kinesis:GetRecords", &self.progress.source);
             self.host.authorize(&Caller::acting_for(self.scope.clone(), plan.actor(role)), &permission)?;
         }
         let version = self.host.view().now();

@@ -1,6 +1,6 @@
 //! Systems Manager's parameters. Values are sealed on their way into the log.
 
-use drydock_access::permissions::Permission;
+use drydock_kit::authorization::Permission;
 use drydock_model::arn::Scope;
 use drydock_model::requests::parameters::secret_reference;
 use drydock_requests::stores::parameters;

@@ -6,8 +6,8 @@ mod synchronous;
 
 use std::collections::BTreeSet;
 
-use drydock_access::permissions::Permission;
 use drydock_kit::Origin;
+use drydock_kit::authorization::Permission;
 use drydock_kit::proto::recorded::WriteResourceRequest;
 use drydock_kit::{Next, State, refused};
 use drydock_leader::timers::Due;

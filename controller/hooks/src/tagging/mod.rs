@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use drydock_access::permissions::Permission;
 use drydock_kit::Query;
+use drydock_kit::authorization::Permission;
 use drydock_kit::taggable::Change;
 use drydock_model::error::AwsError;
 use drydock_requests::Request;

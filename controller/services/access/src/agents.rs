@@ -1,5 +1,6 @@
 //! An agent's permissions: the secrets, files, images and zips that the live tasks on its instance name, and those tasks' protection.
 
+use drydock_kit::authorization::Permission;
 use drydock_kit::managed::archive;
 use drydock_kit::{Query, Scope, State};
 use drydock_model::arn::short_name;
@@ -10,8 +11,6 @@ use drydock_proto::ecs::{ContainerDefinition, EnvironmentFile};
 use drydock_state::InstanceKey;
 use drydock_state::row::TaskRow;
 use serde_json::json;
-
-use crate::permissions::Permission;
 
 /// The action for an image of the cluster's registry. Its resource is the image's name.
 pub const PULL: &str = "drydock:FindImage";

@@ -8,7 +8,6 @@ pub mod local_projects;
 pub mod masks;
 pub mod members;
 pub mod outside;
-pub mod permissions;
 pub mod roles;
 pub mod tokens;
 pub mod users;

@@ -1,8 +1,7 @@
 //! The four roles of users, and the callers of each of Drydock's own rpcs. `tests/access.txt` lists the result for every operation.
 
+use drydock_kit::authorization::Permission;
 use drydock_proto::control::User;
-
-use crate::permissions::Permission;
 
 /// Each role includes the roles before it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -4,8 +4,8 @@
 mod outside;
 mod rights;
 
-use drydock_access::permissions::Permission;
 use drydock_access::{Admit, Change, NewToken, Trust, command, members, roles, tokens};
+use drydock_kit::authorization::Permission;
 use drydock_proto::control::{CreateTokenRequest, User};
 use drydock_state::Command;
 use drydock_world::{World, scope};

@@ -1,8 +1,8 @@
 //! The rights of agents and users, the roles that requests pass, and the credentials that responses hide.
 
-use drydock_access::permissions::Permission;
 use drydock_access::roles::{Audience, Role};
 use drydock_access::{Change, Denial, agents, denials, masks, members, users};
+use drydock_kit::authorization::Permission;
 use drydock_model::resources::Available;
 use drydock_proto::control::User;
 use drydock_proto::ecs::RunTaskRequest;

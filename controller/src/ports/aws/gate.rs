@@ -5,9 +5,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
 use axum::http::request::Parts;
-use drydock_access::permissions::Permission;
 use drydock_controller_hooks::host::caller::{Caller, Rights};
 use drydock_controller_hooks::host::invocations::Invocation;
+use drydock_kit::authorization::Permission;
 use drydock_model::account_settings;
 use drydock_model::error::AwsError;
 use drydock_proto::ecs::ListAccountSettingsRequest;

@@ -8,7 +8,7 @@ use axum::http::StatusCode;
 use axum::http::request::Parts;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
-use drydock_access::permissions::Permission;
+use drydock_kit::authorization::Permission;
 use serde_json::json;
 
 use super::failure::{Failure, with_id};

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use drydock_access::permissions::Permission;
 use drydock_access::tokens::ID_CHARS;
 use drydock_access::{Admit, Change, NewToken, Trust, denied, members, tokens, users};
 use drydock_controller_hooks::host::caller::Caller;
 use drydock_controller_hooks::host::errors::ApiError;
+use drydock_kit::authorization::Permission;
 use drydock_model::error::AwsError;
 use drydock_model::error::Origin::Gap;
 use drydock_proto::control::access_client::AccessClient;

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use drydock_access::permissions::Permission;
 use drydock_controller_hooks::host::blobs::{BlobError, Kept};
 use drydock_controller_hooks::host::caller::Caller;
 use drydock_controller_hooks::host::errors::ApiError;
+use drydock_kit::authorization::Permission;
 use drydock_kit::blobs::BLOB_BYTES_MAX;
 use drydock_kit::hex;
 use drydock_proto::control::assets_server::Assets;

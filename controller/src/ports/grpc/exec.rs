@@ -3,10 +3,10 @@
 
 use std::sync::Arc;
 
-use drydock_access::permissions::Permission;
 use drydock_controller_hooks::host::caller::{Caller, Rights};
 use drydock_controller_hooks::host::errors::ApiError;
 use drydock_controller_hooks::host::leadership::Where;
+use drydock_kit::authorization::Permission;
 use drydock_model::arn::Scope;
 use drydock_proto::agent::StartExec;
 use drydock_proto::agent::controller_message::Message;

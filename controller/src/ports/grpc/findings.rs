@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use drydock_access::dismissals::{self, DISMISS, DISMISSALS_MAX, RESTORE};
-use drydock_access::permissions::Permission;
 use drydock_access::roles;
 use drydock_check::{Account, deployment, dismissal, live, network};
 use drydock_controller_hooks::host::caller::Rights;
 use drydock_controller_hooks::host::errors::{ApiError, UPGRADE_FIRST};
 use drydock_kit::Keyring;
 use drydock_kit::Origin::{self, Gap};
+use drydock_kit::authorization::Permission;
 use drydock_kit::{AwsError, ExceptionName, Query, SCHEMA_KEPT_DATA};
 use drydock_proto::control::findings_server::Findings;
 use drydock_proto::control::{

@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use drydock_access::local_projects::{self, DELETE, PUT};
 use drydock_access::outside::{self, Policies};
-use drydock_access::permissions::Permission;
 use drydock_controller_hooks::host::caller::Caller;
 use drydock_controller_hooks::host::errors::{ApiError, UPGRADE_FIRST};
 use drydock_kit::Origin::Gap;
+use drydock_kit::authorization::Permission;
 use drydock_kit::{AwsError, SCHEMA_FAIR_STORES, SCHEMA_KEPT_DATA};
 use drydock_proto::control::local_projects_server::LocalProjects;
 use drydock_proto::control::{

@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use drydock_access::agents;
-use drydock_access::permissions::Permission;
 use drydock_controller_hooks::host::blobs::BlobError;
 use drydock_controller_hooks::host::caller::{Caller, Rights};
 use drydock_controller_hooks::host::errors::ApiError;
 use drydock_controller_hooks::storage::images::Repository;
+use drydock_kit::authorization::Permission;
 use drydock_model::registry;
 use drydock_proto::agent::store_server::Store;
 use drydock_proto::agent::{

@@ -1,7 +1,7 @@
 //! The permissions for a request that a rule, a schedule or a workflow spells out. They come from the same mapping as those of
 //! live requests.
 
-use drydock_access::permissions::Permission;
+use drydock_kit::authorization::Permission;
 use drydock_kit::resources::camel;
 use drydock_policy::Arn;
 use drydock_proto::ecs::{PropagateTags, RunTaskRequest};

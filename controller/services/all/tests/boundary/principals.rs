@@ -1,9 +1,9 @@
 //! For whom automation calls, which roles a request passes, and the conditions that policies put on both.
 
 use drydock_access::denials::Automation;
-use drydock_access::permissions::Permission;
 use drydock_access::{Change, Trust};
 use drydock_iam::read_role;
+use drydock_kit::authorization::Permission;
 use drydock_kit::{Actor, SCHEMA_KEPT_DATA, SCHEMA_STRICTER};
 use drydock_leader::timers::{Timers, Turn};
 use drydock_policy::{Context, Decision};

@@ -1,7 +1,7 @@
 //! An agent's right to a function's code, in a recorded state that has an execution environment.
 
 use drydock_access::agents::{READ_BLOB, allows};
-use drydock_access::permissions::Permission;
+use drydock_kit::authorization::Permission;
 use drydock_model::lambda::Launch;
 
 use super::history::moments;

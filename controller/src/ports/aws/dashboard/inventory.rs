@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use drydock_access::permissions::Permission;
 use drydock_access::{local_projects, roles};
 use drydock_controller_hooks::host::caller::Rights;
 use drydock_controller_hooks::{Host, lambda};
 use drydock_dashboard::{Function, Inventory};
+use drydock_kit::authorization::Permission;
 use drydock_model::arn::Scope;
 use drydock_proto::control::LocalProject;
 use drydock_state::State;

@@ -1,9 +1,9 @@
 //! StartSession and TerminateSession, for the containers that have ECS Exec.
 
-use drydock_access::permissions::Permission;
 use drydock_controller_hooks::host::caller::{Caller, Rights};
 use drydock_controller_hooks::host::errors::ApiError;
 use drydock_kit::Origin::{self, Aws, Gap};
+use drydock_kit::authorization::Permission;
 use drydock_kit::{AwsError, Scope, State, refused};
 use drydock_model::arn::{partition, short_name};
 use drydock_proto::control::{ExecCommand, ExecConnection};
