@@ -75,6 +75,8 @@ impl Shell {
         command.arg("-c").arg(format!("{}{line}", self.exports)).current_dir(workspace::root()).env_clear();
         command.env("PATH", &self.path).env("HOME", self.folder.path().join("home"));
         command.env("DRYDOCK_ENDPOINT", &self.endpoint).env("AWS_EC2_METADATA_DISABLED", "true");
+        // Version 1 of the AWS CLI ignores AWS_ENDPOINT_URL for SQS. Such a request must fail at the test's own port, and never leave.
+        command.env("HTTPS_PROXY", format!("http://127.0.0.1:{}", self.port)).env("NO_PROXY", "127.0.0.1,localhost");
         command.env("AWS_PAGER", "").env("AWS_DATA_PATH", self.folder.path().join("models"));
         command
     }
