@@ -87,7 +87,7 @@ pub(crate) const KINDS: &[Kind] = &[
         name: "Name",
         settings: &[
             Setting::at("RotationEnabled", "the secret isn't rotated"),
-            Setting::at("ResourcePolicy", "this check evaluates the policy, but it restricts no request"),
+            Setting::at("ResourcePolicy", "the policy restricts only tasks and automation"),
         ],
     },
     Kind {
