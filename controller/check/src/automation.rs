@@ -4,7 +4,7 @@ use drydock_kit::resources::camel;
 use drydock_proto::control::FindingResource;
 use drydock_proto::ecs::RunTaskRequest;
 use serde::Deserialize;
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 
 use crate::account::{Account, Unreadable};
 
@@ -220,17 +220,19 @@ fn task_of_target(target: &DescribedTarget) -> Option<RunTaskRequest> {
     if target.arn.ends_with(":aws-sdk:ecs:runTask") {
         return Some(task_request(&input?));
     }
-    let mut fields = target.ecs_parameters.as_ref()?.as_object()?.clone();
-    let definition = fields.remove("TaskDefinitionArn")?;
-    fields.insert("TaskDefinition".to_owned(), definition);
-    fields.insert("Cluster".to_owned(), target.arn.clone().into());
-    fields.extend(input.map(|overrides| ("Overrides".to_owned(), overrides)));
-    Some(task_request(&Value::Object(fields)))
+    // Without a constant input, the overrides depend on the event.
+    let input = input.unwrap_or(Value::Null);
+    Some(known_fields(drydock_automation::task_request(&target.arn, target.ecs_parameters.as_ref()?, input, None)))
+}
+
+/// The request of a call that spells RunTask's own fields with capitals.
+fn task_request(parameters: &Value) -> RunTaskRequest {
+    let Value::Object(fields) = camel(parameters) else { return RunTaskRequest::default() };
+    known_fields(fields)
 }
 
 /// Keeps the fields of RunTask that are known in advance. A network that depends on the input is present but empty.
-fn task_request(parameters: &Value) -> RunTaskRequest {
-    let Value::Object(mut fields) = camel(parameters) else { return RunTaskRequest::default() };
+fn known_fields(mut fields: Map<String, Value>) -> RunTaskRequest {
     let has_known_cluster = !fields.contains_key("cluster.$") && !fields.get("cluster").is_some_and(is_dynamic);
     let has_network = fields.keys().any(|name| name.starts_with("networkConfiguration"));
     fields.retain(|name, value| {

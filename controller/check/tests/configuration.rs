@@ -168,6 +168,28 @@ fn a_schedule_must_fit_its_task_definition() {
     }
 }
 
+#[test]
+fn a_schedule_is_judged_by_the_request_that_it_would_make() {
+    let mut deployed = deploy(crate::support::SHOP);
+    let parameters = json!({
+        "TaskDefinitionArn": deployed.id("Definition"), "TaskCount": 3, "Group": "$.detail.group", "Tags": [{ "Team": "shop" }],
+    });
+    let target = json!({
+        "Arn": "arn:aws:ecs:us-east-1:123456789012:cluster/shop", "RoleArn": "arn:aws:iam::123456789012:role/nightly",
+        "Input": r#"{"cpu": "512", "reason": "nightly"}"#, "EcsParameters": parameters,
+    });
+    let schedule = json!({ "Name": "nightly", "ScheduleExpression": "rate(1 day)", "FlexibleTimeWindow": { "Mode": "OFF" }, "Target": target });
+    deployed.call("scheduler:CreateSchedule", schedule);
+    let expected = json!({
+        "cluster": target["Arn"], "taskDefinition": deployed.id("Definition"), "count": 3, "overrides": { "cpu": "512" },
+        "tags": [{ "key": "Team", "value": "shop" }],
+    });
+    assert_eq!(
+        deployed.account().automation().unwrap().targets[0].run_task,
+        Some(serde_json::from_value(expected).unwrap())
+    );
+}
+
 fn with_alarm(namespace: &str, metric: &str, dimensions: Value) -> Value {
     let pairs = dimensions.as_object().unwrap().iter();
     let dimensions: Value = pairs.map(|(name, value)| json!({ "Name": name, "Value": value })).collect();

@@ -16,7 +16,7 @@ use std::sync::Arc;
 use drydock_kit::proto::recorded;
 use drydock_kit::{SCHEMA_KEPT_DATA, Scope};
 use drydock_requests::{Request, Response};
-use drydock_state::{Command, State};
+use drydock_state::Command;
 use drydock_storage::dynamodb::{access, adoption};
 use engine::Evaluation;
 use plan::Plan;

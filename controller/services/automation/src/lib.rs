@@ -32,6 +32,7 @@ use drydock_kit::{
 use drydock_state::Event;
 use drydock_state::query::component::{Category, Component};
 use drydock_state::services::Alarm;
+pub use events::task_request;
 use proto::state::{
     AlarmWatch, Ancestry, HistoryItem, Invocation, InvocationBacklog, Scaler, Timetable, Trigger, UncheckedDelivery,
 };

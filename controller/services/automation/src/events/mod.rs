@@ -20,6 +20,7 @@ pub(crate) use loops::problems;
 pub(crate) use policies::{BUS_POLICY, STATEMENT};
 pub(crate) use rules::{MISSING_BUS, PATTERN, RULES, follow, is_name, targets_of};
 use serde_json::{Value, json};
+pub use targets::task_request;
 pub(crate) use targets::{Kind as TargetKind, check as check_target};
 
 use crate::{activation, overview};

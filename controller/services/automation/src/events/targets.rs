@@ -4,6 +4,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use drydock_kit::Origin::Aws;
 use drydock_kit::Scope;
+use drydock_kit::table::Members;
 use drydock_kit::table::rows::{set, some};
 use drydock_policy::Arn;
 use serde_json::{Value, json};
@@ -165,24 +166,34 @@ pub(super) fn started_by(cause: Cause<'_>) -> String {
     format!("{:.36}", format!("{kind}/{}", super::last(cause.arn).replace('.', "-")))
 }
 
-/// The request of RunTask. The input is the task's overrides, as far as it has their fields.
+/// The request of RunTask for an invocation.
 pub(super) fn run_task(target: &Value, cause: Cause<'_>, input: &str, event: &Value) -> Result<Value, String> {
     let input = serde_json::from_str(input).map_err(|error| format!("The input of the task isn't JSON: {error}."))?;
+    let mut request = task_request(target.text("Arn"), &target["EcsParameters"], input, Some(event));
+    request.insert("startedBy".to_owned(), started_by(cause).into());
+    Ok(request.into())
+}
+
+/// The fields of RunTask for a target's `EcsParameters`. The input is the task's overrides, as far as it has their fields. Without an
+/// event, paths such as `$.detail.subnet` stay in the request.
+#[must_use]
+pub fn task_request(cluster: &str, parameters: &Value, input: Value, event: Option<&Value>) -> Members {
+    let filled = |value: &Value| in_ecs_spelling(event.map_or_else(|| value.clone(), |event| with_paths(value, event)));
     let names = ["containerOverrides", "cpu", "memory", "taskRoleArn", "executionRoleArn", "ephemeralStorage"];
     let overrides = some(&set(in_ecs_spelling(input)), &names);
-    let mut request = set(in_ecs_spelling(with_paths(&target["EcsParameters"], event)));
+    let mut request = set(filled(parameters));
     // Scheduler has each tag as a map, either from the key to the value or with the fields `key` and `value`.
-    let tags = target["EcsParameters"].list("Tags").iter().flat_map(|tag| match tag.has("key") || tag.has("Key") {
-        true => vec![in_ecs_spelling(with_paths(tag, event))],
+    let tags = parameters.list("Tags").iter().flat_map(|tag| match tag.has("key") || tag.has("Key") {
+        true => vec![filled(tag)],
         false => set(tag.clone()).into_iter().map(|(key, value)| json!({ "key": key, "value": value })).collect(),
     });
     let own = json!({
-        "cluster": target["Arn"], "taskDefinition": request.remove("taskDefinitionArn"), "count": request.remove("taskCount").unwrap_or(json!(1)),
-        "startedBy": started_by(cause), "overrides": (!overrides.is_empty()).then_some(overrides), "tags": tags.collect::<Value>(),
+        "cluster": cluster, "taskDefinition": request.remove("taskDefinitionArn"), "count": request.remove("taskCount").unwrap_or(json!(1)),
+        "overrides": (!overrides.is_empty()).then_some(overrides), "tags": tags.collect::<Value>(),
     });
     request.extend(set(own));
     request.retain(|_, value| value != "" && value.as_array().is_none_or(|items| !items.is_empty()));
-    Ok(request.into())
+    request
 }
 
 /// The request of PutLogEvents. A transformed input has the fields `timestamp` and `message`.
