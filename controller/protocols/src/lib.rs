@@ -13,6 +13,7 @@ pub mod limits;
 mod model;
 mod rest;
 mod template;
+mod unknown;
 mod xml;
 
 use std::borrow::Cow;

@@ -3,39 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use drydock_cloudformation::placeholder::is_bare;
-use drydock_cloudformation::placeholders;
+use drydock_cloudformation::{catalog, dry, placeholders};
 use drydock_kit::Premise;
 use drydock_kit::Query;
+use drydock_services::ALL;
 use serde_json::Value;
 
 use super::fitting::{UNKNOWN_PORT, texts};
 use crate::report::doubt;
 use crate::{Finding, FindingResource, is_placeholder, templates};
 
-/// Parts of the names of the types whose resources change the resources that they refer to.
-const MODIFIERS: [&str; 21] = [
-    "ApiGateway::Method",
-    "ApiGatewayV2::Route",
-    "Association",
-    "Attachment",
-    "CidrBlock",
-    "CloudFormation::Stack",
-    "Connector",
-    "Custom",
-    "Egress",
-    "Entry",
-    "Ingress",
-    "Listener",
-    "MODULE",
-    "MountTarget",
-    "Permission",
-    "Policy",
-    "RecordSet",
-    "EC2::Route",
-    "Rotation",
-    "Subscription",
-    "VPCEndpoint",
-];
 const ZONE_LETTERS: [char; 6] = ['a', 'b', 'c', 'd', 'e', 'f'];
 /// The types that make up the way out of a subnet.
 const NETWORK_TYPES: [&str; 8] =
@@ -43,7 +20,7 @@ const NETWORK_TYPES: [&str; 8] =
 
 /// Whether a resource of this type changes the resources that it refers to.
 pub(super) fn is_modifier(type_name: &str) -> bool {
-    MODIFIERS.iter().any(|part| type_name.contains(part))
+    dry::resource_type(&ALL, type_name).map_or_else(|| catalog::may_be_modifier(type_name), |kind| kind.is_modifier)
 }
 
 /// The ids of a cluster's resources that the placeholders in its stacks would have changed.

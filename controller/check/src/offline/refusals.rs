@@ -8,27 +8,6 @@ use serde_json::Value;
 use super::doubts::Doubts;
 use super::fitting::each_text;
 
-/// An unknown value in these properties has a valid form, and doesn't bear on the validity of the others.
-const INDEPENDENT: [&str; 17] = [
-    "Cluster",
-    "Command",
-    "Description",
-    "DockerLabels",
-    "Environment",
-    "ExecutionRoleArn",
-    "Family",
-    "GroupDescription",
-    "Image",
-    "InfrastructureRoleArn",
-    "Options",
-    "Secrets",
-    "SecurityGroups",
-    "ServiceName",
-    "Subnets",
-    "Tags",
-    "TaskRoleArn",
-];
-
 /// What a refusal means for the template.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Blame {
@@ -64,12 +43,10 @@ fn may_exist_outside(doubts: &Doubts, id: &str) -> bool {
 }
 
 fn has_unknowns(doubts: &Doubts, type_name: &str, properties: &Value) -> bool {
+    let kind = drydock_cloudformation::dry::resource_type(&drydock_services::ALL, type_name);
     let mut has_unknowns = false;
     each_text(properties, &mut Vec::new(), &mut |path, text| {
-        let is_independent = match path {
-            ["VpcId"] => type_name.ends_with("::TargetGroup"),
-            _ => path.iter().any(|name| INDEPENDENT.contains(name)),
-        };
+        let is_independent = kind.is_some_and(|kind| path.iter().any(|name| kind.is_independent(name)));
         // An empty text is usually the default of a parameter that the user has to fill in.
         let is_blank = text.is_empty() && !matches!(path.last(), Some(&("Value" | "Description")));
         has_unknowns |= is_blank || (!is_independent && doubts.is_incomplete(text));

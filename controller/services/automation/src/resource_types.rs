@@ -1,19 +1,26 @@
 //! CloudFormation's types for Application Auto Scaling, CloudWatch, EventBridge and its Scheduler.
 
 use drydock_kit::Origin::Aws;
-use drydock_kit::resources::{ResourceType, Run, Step, Stop, items, text};
+use drydock_kit::resources::{Exceptions, ResourceType, Run, Step, Stop, items, text};
 use serde_json::{Value, json};
 
 const TARGET: &str = "ResourceId ScalableDimension ServiceNamespace";
 
-pub(crate) const TYPES: &[ResourceType] = &[
+const EXCEPTIONS: Exceptions = Exceptions {
+    missing: "DashboardNotFoundError ObjectNotFoundException ResourceNotFound ResourceNotFoundException",
+    ..Exceptions::NONE
+};
+
+pub(crate) const TYPES: &[ResourceType] = &EXCEPTIONS.with_types([
     ResourceType::new("AWS::ApplicationAutoScaling::ScalableTarget", put_target, |run| {
         scaling_removal(run, "DeregisterScalableTarget", target(run))
     })
+    .defaults(|run| run.defaults_of("application-autoscaling:RegisterScalableTarget", "", Value::Null))
     .read(read_target),
     ResourceType::new("AWS::ApplicationAutoScaling::ScalingPolicy", put_policy, |run| {
         scaling_removal(run, "DeleteScalingPolicy", run.request("PolicyName", target(run)))
-    }),
+    })
+    .modifier(),
     ResourceType::new("AWS::CloudWatch::Alarm", put_alarm, |run| {
         run.remove("cloudwatch:DeleteAlarms", json!({ "AlarmNames": [run.name] }))
     })
@@ -31,11 +38,13 @@ pub(crate) const TYPES: &[ResourceType] = &[
     ResourceType::new("AWS::Events::Archive", put_archive, |run| {
         run.remove("events:DeleteArchive", json!({ "ArchiveName": run.name }))
     })
+    .defaults(archive_defaults)
     .named("ArchiveName", 48)
     .recorded(),
     ResourceType::new("AWS::Events::EventBusPolicy", put_bus_policy, |run| {
         run.remove("events:RemovePermission", run.request("EventBusName StatementId", Value::Null))
     })
+    .modifier()
     .recorded(),
     ResourceType::new("AWS::CloudWatch::Dashboard", put_dashboard, |run| {
         run.remove("cloudwatch:DeleteDashboards", json!({ "DashboardNames": [run.name] }))
@@ -45,8 +54,10 @@ pub(crate) const TYPES: &[ResourceType] = &[
     ResourceType::new("AWS::Events::EventBus", put_bus, |run| {
         run.remove("events:DeleteEventBus", json!({ "Name": run.name }))
     })
+    .defaults(|_| json!({ "DeadLetterConfig": {}, "Description": "", "KmsKeyIdentifier": "", "LogConfig": {} }))
     .named("Name", 256),
     ResourceType::new("AWS::Events::Rule", put_rule, delete_rule)
+        .independent(&["SecurityGroups", "Subnets"])
         .named("Name", 64)
         .replaced_by("EventBusName")
         .read(|run| run.read("events:DescribeRule", &rule(run, "Name"), "")),
@@ -57,13 +68,14 @@ pub(crate) const TYPES: &[ResourceType] = &[
     ResourceType::new("AWS::Scheduler::Schedule", put_schedule, |run| {
         run.remove("scheduler:DeleteSchedule", schedule(run))
     })
+    .independent(&["SecurityGroups", "Subnets"])
     .named("Name", 64)
     .replaced_by("GroupName")
     .read(|run| {
         run.read("scheduler:GetSchedule", &schedule(run), "")
             .map(|found| json!({ "ScheduleExpression": found["ScheduleExpression"], "State": found["State"] }))
     }),
-];
+]);
 
 fn scaling(run: &Run<'_>, operation: &str, request: Value) -> Step<Value> {
     run.call(&format!("application-autoscaling:{operation}"), request)
@@ -182,9 +194,16 @@ fn put_detector(run: &Run<'_>) -> Step {
     Ok(())
 }
 
+fn archive_defaults(run: &Run<'_>) -> Value {
+    let others = json!({
+        "Description": "", "EventPattern": "", "KmsKeyIdentifier": "",
+    });
+    run.defaults_of("events:CreateArchive", "", others)
+}
+
 fn put_archive(run: &Run<'_>) -> Step {
-    let defaults = json!({ "ArchiveName": run.name, "RetentionDays": 0 });
-    let request = run.request("Description EventPattern$ KmsKeyIdentifier RetentionDays", defaults);
+    let request =
+        run.request("Description EventPattern$ KmsKeyIdentifier RetentionDays", json!({ "ArchiveName": run.name }));
     let mut archive = if run.is_new() {
         run.call("events:CreateArchive", run.request("SourceArn>EventSourceArn", request))?
     } else {

@@ -10,6 +10,17 @@ use crate::spelling;
 static LINES: LazyLock<BTreeMap<&str, &str>> =
     LazyLock::new(|| include_str!("catalog.txt").lines().skip(1).filter_map(|line| line.split_once(' ')).collect());
 
+/// Parts of the names that AWS gives to types whose resources change other resources, and of the names of modules and custom resources.
+const MODIFIER_WORDS: &str = "Association Attachment CloudFormation::Stack Connector Custom EC2::Route Entry Ingress Listener MODULE \
+    MountTarget Permission Policy Rotation RouteResponse Subscription VPCEndpoint";
+
+/// Guesses [`is_modifier`](drydock_kit::resources::ResourceType::is_modifier) for a type that no service declares. AWS's schemas don't
+/// have that fact, so only the name is known.
+#[must_use]
+pub fn may_be_modifier(type_name: &str) -> bool {
+    MODIFIER_WORDS.split_whitespace().any(|word| type_name.contains(word))
+}
+
 fn words(type_name: &str) -> impl Iterator<Item = &'static str> + use<> {
     LINES.get(type_name).copied().into_iter().flat_map(str::split_whitespace)
 }

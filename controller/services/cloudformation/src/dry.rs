@@ -217,7 +217,7 @@ pub fn create(
             report: RefCell::new(report),
             ..values.reading(&resource, properties)
         };
-        let step = (kind.put)(&run);
+        let step = kind.deploy(&run);
         report = run.report.into_inner();
         drop(values);
         match step {

@@ -1,7 +1,7 @@
 //! The table of projects, webhooks, report groups and source credentials, and their CloudFormation types.
 
 use drydock_kit::Origin::Aws;
-use drydock_kit::resources::{ResourceType, Run, Step, camel};
+use drydock_kit::resources::{Exceptions, ResourceType, Run, Step, camel};
 use drydock_kit::table::rows::{items, set, text};
 use drydock_kit::table::{
     Answered, Change, Decided, Does, Endpoint, Kind, Members, Operation, Pages, Records, Table, Tagging,
@@ -133,10 +133,14 @@ pub(crate) static TABLE: Table = Table {
     limit: LIMIT,
 };
 
-pub(crate) const TYPES: &[ResourceType] = &[
+const EXCEPTIONS: Exceptions = Exceptions { missing: "ResourceNotFoundException", ..Exceptions::NONE };
+
+pub(crate) const TYPES: &[ResourceType] = &EXCEPTIONS.with_types([
     ResourceType::new("AWS::CodeBuild::Project", put_project, |run| {
         run.remove("codebuild:DeleteProject", json!({ "name": run.id() }))
     })
+    .independent(&["Environment", "Image", "Subnets"])
+    .defaults(project_defaults)
     .named("Name", 150),
     ResourceType::new("AWS::CodeBuild::ReportGroup", put_report_group, |run| {
         run.remove("codebuild:DeleteReportGroup", json!({ "arn": run.id() }))
@@ -147,7 +151,7 @@ pub(crate) const TYPES: &[ResourceType] = &[
         run.remove("codebuild:DeleteSourceCredentials", json!({ "arn": run.id() }))
     })
     .recorded(),
-];
+]);
 
 fn complete(_: &Records<'_>, project: &mut Members) -> Result<(), AwsError> {
     let name = text(project, "name");
@@ -253,21 +257,34 @@ fn tags(run: &Run<'_>) -> Value {
     run.tags().iter().map(|(key, value)| json!({ "key": key, "value": value })).collect()
 }
 
+fn project_defaults(run: &Run<'_>) -> Value {
+    let others = json!({
+        "AutoRetryLimit": 0, "BadgeEnabled": false, "BuildBatchConfig": {}, "ConcurrentBuildLimit": -1,
+        "Description": "", "FileSystemLocations": [], "LogsConfig": {}, "SecondaryArtifacts": [],
+        "SecondarySources": [], "SourceVersion": "", "VpcConfig": {},
+    });
+    run.defaults_of("codebuild:CreateProject", "", others)
+}
+
 fn put_project(run: &Run<'_>) -> Step {
     let fields = "Description Source SecondarySources SourceVersion Artifacts SecondaryArtifacts Cache Environment ServiceRole \
         TimeoutInMinutes QueuedTimeoutInMinutes EncryptionKey VpcConfig BadgeEnabled LogsConfig FileSystemLocations BuildBatchConfig \
         ConcurrentBuildLimit AutoRetryLimit";
-    let removable = json!({ "Name": run.name, "VpcConfig": {}, "ConcurrentBuildLimit": -1, "TimeoutInMinutes": 60, "Description": "" });
-    let mut request = camel(&run.request(fields, removable));
-    if let Some(source) = request["source"].as_object_mut()
-        && let Some(buildspec) = source.remove("buildSpec")
-    {
-        source.insert("buildspec".to_owned(), buildspec);
-    }
+    let mut request = camel(&run.request(fields, json!({ "Name": run.name })));
+    rename_buildspec(&mut request["source"]);
+    request.get_mut("secondarySources").and_then(Value::as_array_mut).into_iter().flatten().for_each(rename_buildspec);
     request["tags"] = tags(run);
     let mut stored =
         run.call(if run.is_new() { "codebuild:CreateProject" } else { "codebuild:UpdateProject" }, request)?;
     run.created(run.name, "Id");
     run.set("Arn", stored["project"]["arn"].take());
     Ok(())
+}
+
+fn rename_buildspec(source: &mut Value) {
+    if let Some(source) = source.as_object_mut()
+        && let Some(buildspec) = source.remove("buildSpec")
+    {
+        source.insert("buildspec".to_owned(), buildspec);
+    }
 }

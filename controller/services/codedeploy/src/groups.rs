@@ -105,8 +105,12 @@ fn changed(
     check_others(request)?;
     triggers::check(apply, &request.trigger_configurations)?;
     alarms::check(apply, request.alarm_configuration.as_ref())?;
-    let keeps_triggers = request.trigger_configurations.is_empty()
-        && !request.given_empty.iter().any(|name| name.ends_with("triggerConfigurations"));
+    // In earlier entries, an empty list in JSON keeps the triggers.
+    let clears_triggers = |name: &String| {
+        name.ends_with("triggerConfigurations")
+            || (name == "triggerConfigurations[]" && apply.schema >= drydock_kit::SCHEMA_FAIR_STORES)
+    };
+    let keeps_triggers = request.trigger_configurations.is_empty() && !request.given_empty.iter().any(clears_triggers);
     let request = request.clone();
     let ecs_services = if request.ecs_services.is_empty() { known.ecs_services } else { request.ecs_services };
     let made = DeploymentGroupInfo {

@@ -1,9 +1,18 @@
 //! CloudFormation's `AWS::CodeDeploy::*`.
 
-use drydock_kit::resources::{ResourceType, Run, Step, camel, text};
+use drydock_kit::resources::{Exceptions, ResourceType, Run, Step, camel, text};
 use serde_json::{Value, json};
 
-pub(crate) const TYPES: &[ResourceType] = &[
+use crate::configurations::{ALL_AT_ONCE, LAMBDA_ALL_AT_ONCE};
+
+const EXCEPTIONS: Exceptions = Exceptions {
+    missing: "ApplicationDoesNotExistException DeploymentConfigDoesNotExistException \
+        DeploymentGroupDoesNotExistException",
+    in_use: "DeploymentConfigInUseException",
+    ..Exceptions::NONE
+};
+
+pub(crate) const TYPES: &[ResourceType] = &EXCEPTIONS.with_types([
     ResourceType::new("AWS::CodeDeploy::Application", put_application, |run| {
         run.remove("codedeploy:DeleteApplication", json!({ "applicationName": run.name }))
     })
@@ -18,8 +27,10 @@ pub(crate) const TYPES: &[ResourceType] = &[
             camel(&run.request("ApplicationName", json!({ "DeploymentGroupName": run.name }))),
         )
     })
+    .independent(&["ServiceName"])
+    .defaults(group_defaults)
     .named("DeploymentGroupName", 100),
-];
+]);
 
 /// Creates the resource if it is new. Its name is in the field `{noun}Name`.
 fn create(run: &Run<'_>, noun: &str) -> Step {
@@ -44,6 +55,14 @@ fn put_application(run: &Run<'_>) -> Step {
 
 fn put_configuration(run: &Run<'_>) -> Step {
     create(run, "DeploymentConfig")
+}
+
+fn group_defaults(run: &Run<'_>) -> Value {
+    let configuration = if run.properties["ECSServices"].get(0).is_some() { ALL_AT_ONCE } else { LAMBDA_ALL_AT_ONCE };
+    json!({
+        "AlarmConfiguration": {}, "AutoRollbackConfiguration": {}, "DeploymentConfigName": configuration,
+        "OutdatedInstancesStrategy": "UPDATE", "TriggerConfigurations": [],
+    })
 }
 
 fn put_group(run: &Run<'_>) -> Step {

@@ -3,7 +3,7 @@
 use drydock_kit::Origin::{self, Gap};
 use drydock_kit::resources::text;
 use drydock_kit::table::rows::{set, some};
-use drydock_kit::table::{Answered, Members, read_by_name, typed, write_by_name};
+use drydock_kit::table::{Answered, Members, read_by_name, typed, write_admitted};
 use drydock_kit::{Apply, AwsError, Leader, Query, Scope, refused};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -91,6 +91,7 @@ pub(crate) fn resolve_copy(leader: &Leader<'_>, request: &mut Members) -> Result
 
 pub(crate) fn copy(apply: &mut Apply<'_>, request: &Members) -> Answered {
     let ResolvedCopy { region, account, object } = typed(request)?;
-    apply.in_scope(&Scope { region, account }, |apply| write_by_name(apply, "s3", "PutObject", &object.to_string()))?;
+    apply
+        .in_scope(&Scope { region, account }, |apply| write_admitted(apply, "s3", "PutObject", &object.to_string()))?;
     Ok(Members::new())
 }

@@ -1,7 +1,7 @@
 //! CloudFormation's types of pipelines and webhooks.
 
 use drydock_kit::SCHEMA_KEPT_DATA;
-use drydock_kit::resources::{ResourceType, Run, Step, camel, entries, items, text};
+use drydock_kit::resources::{Exceptions, ResourceType, Run, Step, camel, entries, items, text};
 use serde_json::{Value, json};
 
 use crate::declaration::Pipeline;
@@ -11,7 +11,12 @@ use crate::table::DISABLED_TRANSITIONS;
 
 const DISABLED: &str = "DisableInboundStageTransitions";
 
-pub(crate) const TYPES: &[ResourceType] = &[
+const EXCEPTIONS: Exceptions = Exceptions {
+    missing: "PipelineNotFoundException StageNotFoundException WebhookNotFoundException",
+    ..Exceptions::NONE
+};
+
+pub(crate) const TYPES: &[ResourceType] = &EXCEPTIONS.with_types([
     ResourceType::new("AWS::CodePipeline::Pipeline", put_pipeline, |run| {
         run.remove("codepipeline:DeletePipeline", json!({ "name": run.id() }))
     })
@@ -21,7 +26,7 @@ pub(crate) const TYPES: &[ResourceType] = &[
     })
     .named("Name", 100)
     .recorded(),
-];
+]);
 
 fn put_pipeline(run: &Run<'_>) -> Step {
     let fields = "RoleArn ArtifactStore Stages ExecutionMode PipelineType Variables Triggers";

@@ -2,13 +2,14 @@
 
 use drydock_kit::Origin::Aws;
 use drydock_kit::Origin::Gap;
-use drydock_kit::resources::{Purpose, ResourceType, Run, Step, Stop, items, text};
+use drydock_kit::resources::{Exceptions, Purpose, ResourceType, Run, Step, Stop, items, text};
 use drydock_kit::table::rows::set;
 use drydock_kit::{Millis, SCHEMA_KEPT_DATA};
 use serde_json::{Value, json};
 
 /// The longest wait for a server.
 const AVAILABLE_MAX_MS: Millis = 3_600_000;
+const LOG_EXPORTS: &str = "EnableCloudwatchLogsExports";
 
 /// The names that the operations of one kind of resource use.
 struct Names {
@@ -46,13 +47,26 @@ const GROUP: Names = names("elasticache", "ReplicationGroup", "ReplicationGroupI
 const CACHE_SUBNETS: Names = names("elasticache", "CacheSubnetGroup", "CacheSubnetGroupName", "ARN", "");
 const CACHE_PARAMETERS: Names = names("elasticache", "CacheParameterGroup", "CacheParameterGroupName", "ARN", "");
 
-pub(crate) const TYPES: &[ResourceType] = &[
+const EXCEPTIONS: Exceptions = Exceptions {
+    missing: "CacheClusterNotFoundFault CacheParameterGroupNotFoundFault CacheSubnetGroupNotFoundFault \
+        DBClusterNotFoundFault DBClusterRoleNotFoundFault DBInstanceNotFoundFault DBInstanceRoleNotFoundFault \
+        DBParameterGroupNotFoundFault DBSubnetGroupNotFoundFault OptionGroupNotFoundFault \
+        ReplicationGroupNotFoundFault SourceNotFoundFault SubscriptionNotFoundFault",
+    in_use: "CacheSubnetGroupInUse InvalidDBClusterSnapshotStateFault InvalidDBClusterStateFault \
+        InvalidDBInstanceStateFault InvalidDBParameterGroupStateFault InvalidDBSnapshotStateFault \
+        InvalidDBSubnetGroupStateFault",
+    existing: "DBClusterRoleAlreadyExistsFault DBInstanceRoleAlreadyExistsFault",
+};
+
+pub(crate) const TYPES: &[ResourceType] = &EXCEPTIONS.with_types([
     ResourceType::new("AWS::RDS::DBInstance", put_instance, |run| INSTANCE.delete(run))
+        .defaults(instance_defaults)
         .named("DBInstanceIdentifier", 63)
         .lower_case()
         .replaced_by("DBSnapshotIdentifier Engine")
         .read(read_instance),
     ResourceType::new("AWS::RDS::DBCluster", put_cluster, |run| CLUSTER.delete(run))
+        .defaults(cluster_defaults)
         .named("DBClusterIdentifier", 63)
         .lower_case()
         .replaced_by("Engine MasterUsername")
@@ -61,6 +75,7 @@ pub(crate) const TYPES: &[ResourceType] = &[
         .named("DBSubnetGroupName", 255)
         .lower_case(),
     ResourceType::new("AWS::RDS::DBParameterGroup", |run| PARAMETERS.put_parameters(run), |run| PARAMETERS.delete(run))
+        .independent(&["Family"])
         .named("DBParameterGroupName", 255)
         .lower_case(),
     ResourceType::new(
@@ -68,6 +83,7 @@ pub(crate) const TYPES: &[ResourceType] = &[
         |run| CLUSTER_PARAMETERS.put_parameters(run),
         |run| CLUSTER_PARAMETERS.delete(run),
     )
+    .independent(&["Family"])
     .named("DBClusterParameterGroupName", 255)
     .lower_case(),
     ResourceType::new("AWS::RDS::OptionGroup", put_options, |run| OPTIONS.delete(run))
@@ -75,14 +91,20 @@ pub(crate) const TYPES: &[ResourceType] = &[
         .lower_case()
         .recorded(),
     ResourceType::new("AWS::RDS::EventSubscription", put_subscription, |run| SUBSCRIPTION.delete(run))
+        .modifier()
+        .defaults(|run| {
+            run.defaults_of("rds:CreateEventSubscription", "", json!({ "EventCategories": [], "SourceType": "" }))
+        })
         .named("SubscriptionName", 255)
         .lower_case()
         .recorded(),
     ResourceType::new("AWS::ElastiCache::CacheCluster", put_cache, |run| CACHE.delete(run))
+        .defaults(cache_defaults)
         .named("ClusterName", 40)
         .lower_case()
         .read(read_cache),
     ResourceType::new("AWS::ElastiCache::ReplicationGroup", put_group, |run| GROUP.delete(run))
+        .defaults(cache_defaults)
         .named("ReplicationGroupId", 40)
         .lower_case()
         .read(read_group),
@@ -99,7 +121,7 @@ pub(crate) const TYPES: &[ResourceType] = &[
         |run| CACHE_PARAMETERS.delete(run),
     )
     .lower_case(),
-];
+]);
 
 impl Names {
     fn operation(&self, verb: &str) -> String {
@@ -121,11 +143,18 @@ impl Names {
 
     /// Creates or modifies the resource from these properties. With `is_whole`, a modification also takes those that haven't changed.
     fn put(&self, run: &Run<'_>, fields: &str, is_whole: bool) -> Step {
+        // A modification takes the changes of this list, and not the list itself.
+        let exports = run
+            .updated(LOG_EXPORTS)
+            .then(|| json!({ "EnableLogTypes": run.added(LOG_EXPORTS), "DisableLogTypes": run.removed(LOG_EXPORTS) }));
         let mut request = if run.is_new() || is_whole {
             run.request(fields, self.own(run))
         } else {
             run.changes(fields, self.own(run))
         };
+        if let Some(exports) = exports {
+            request["CloudwatchLogsExportConfiguration"] = exports;
+        }
         if run.is_new() {
             run.call(&self.operation("Create"), request)?;
         } else if request != self.own(run) {
@@ -273,10 +302,24 @@ fn put_subscription(run: &Run<'_>) -> Step {
     SUBSCRIPTION.put(run, "*", true)
 }
 
+/// AWS's published handlers of RDS leave most dropped properties as they are.
+fn instance_defaults(run: &Run<'_>) -> Value {
+    // The instances of a cluster have its security groups.
+    json!({ "VPCSecurityGroups": run.properties["DBClusterIdentifier"].is_null().then(|| json!([])) })
+}
+
 fn put_instance(run: &Run<'_>) -> Step {
     let port = if run.is_new() { "Port#" } else { "Port>DBPortNumber#" };
-    let fields = format!("AllocatedStorage# {port} VPCSecurityGroups>VpcSecurityGroupIds *");
+    let fields = format!(
+        "AllocatedStorage# CustomIAMInstanceProfile>CustomIamInstanceProfile {port} VPCSecurityGroups>VpcSecurityGroupIds *"
+    );
     INSTANCE.put_or_restore(run, "DBSnapshotIdentifier", "rds:RestoreDBInstanceFromDBSnapshot", &fields)
+}
+
+/// See [`instance_defaults`].
+fn cluster_defaults(run: &Run<'_>) -> Value {
+    let retention = &run.defaults_of("rds:CreateDBCluster", "", Value::Null)["BackupRetentionPeriod"];
+    json!({ "BackupRetentionPeriod": retention, "EnableLocalWriteForwarding": false, "VpcSecurityGroupIds": [] })
 }
 
 fn put_cluster(run: &Run<'_>) -> Step {
@@ -314,6 +357,15 @@ fn read_cluster(run: &Run<'_>) -> Step<Value> {
     shown["DBClusterResourceId"] = found["DbClusterResourceId"].clone();
     shown["MasterUserSecret"] = json!({ "SecretArn": found["MasterUserSecret"]["SecretArn"] });
     Ok(shown)
+}
+
+/// A dropped property never turns off the encryption that clients rely on.
+fn cache_defaults(run: &Run<'_>) -> Value {
+    let others = json!({
+        "AutomaticFailoverEnabled": false, "MultiAZEnabled": false, "NotificationTopicArn": "",
+        "SecurityGroupIds": [], "TransitEncryptionEnabled": null, "VpcSecurityGroupIds": [],
+    });
+    run.defaults_of("elasticache:CreateReplicationGroup", "", others)
 }
 
 fn put_cache(run: &Run<'_>) -> Step {

@@ -1,11 +1,18 @@
 //! CloudFormation's `AWS::ServiceDiscovery::*` and `AWS::Route53::*`.
 
 use drydock_kit::Origin;
-use drydock_kit::resources::{Purpose, ResourceType, Run, Step, Stop, items, text};
+use drydock_kit::resources::{Exceptions, Purpose, ResourceType, Run, Step, Stop, entries, items, text};
 use drydock_kit::table::rows::set;
 use serde_json::{Value, json};
 
-pub(crate) const TYPES: &[ResourceType] = &[
+const EXCEPTIONS: Exceptions = Exceptions {
+    missing: "InstanceNotFound NamespaceNotFound NoSuchHealthCheck NoSuchHostedZone NoSuchKeySigningKey \
+        NoSuchQueryLoggingConfig ServiceNotFound VPCAssociationNotFound",
+    in_use: "ResourceInUse",
+    existing: "QueryLoggingConfigAlreadyExists",
+};
+
+pub(crate) const TYPES: &[ResourceType] = &EXCEPTIONS.with_types([
     ResourceType::new(
         "AWS::ServiceDiscovery::HttpNamespace",
         |run| put_namespace(run, "Http"),
@@ -25,6 +32,7 @@ pub(crate) const TYPES: &[ResourceType] = &[
     )
     .named("Name", 253),
     ResourceType::new("AWS::ServiceDiscovery::Service", put_service, |run| delete(run, "Service"))
+        .defaults(|_| json!({ "Description": "" }))
         .named("Name", 63)
         .replaced_by("DnsConfig/NamespaceId"),
     ResourceType::new("AWS::ServiceDiscovery::Instance", put_instance, |run| {
@@ -37,6 +45,7 @@ pub(crate) const TYPES: &[ResourceType] = &[
     ResourceType::new("AWS::Route53::HealthCheck", put_health_check, |run| {
         run.remove("route53:DeleteHealthCheck", json!({ "HealthCheckId": run.id() }))
     })
+    .defaults(health_check_defaults)
     .recorded(),
     ResourceType::new("AWS::Route53::KeySigningKey", put_signing_key, |run| {
         run.remove("route53:DeleteKeySigningKey", run.request("HostedZoneId Name", Value::Null))
@@ -46,9 +55,9 @@ pub(crate) const TYPES: &[ResourceType] = &[
         run.remove("route53:DisableHostedZoneDNSSEC", run.request("HostedZoneId", Value::Null))
     })
     .recorded(),
-    ResourceType::new("AWS::Route53::RecordSet", put_records, delete_records).replaced_by("Name"),
-    ResourceType::new("AWS::Route53::RecordSetGroup", put_records, delete_records),
-];
+    ResourceType::new("AWS::Route53::RecordSet", put_records, delete_records).modifier().replaced_by("Name"),
+    ResourceType::new("AWS::Route53::RecordSetGroup", put_records, delete_records).modifier(),
+]);
 
 fn delete(run: &Run<'_>, noun: &str) -> Step {
     run.remove(&format!("servicediscovery:Delete{noun}"), json!({ "Id": run.id() }))
@@ -90,6 +99,11 @@ fn put_service(run: &Run<'_>) -> Step {
     } else if run.changed("Description DnsConfig HealthCheckConfig") {
         let service = run.request("Description DnsConfig HealthCheckConfig", Value::Null);
         run.call("servicediscovery:UpdateService", json!({ "Id": run.id(), "Service": service }))?;
+    }
+    let names = entries(&run.before["ServiceAttributes"]).map(|(name, _)| name);
+    let dropped: Vec<&String> = names.filter(|name| run.get("ServiceAttributes").get(name).is_none()).collect();
+    if !dropped.is_empty() {
+        run.call("servicediscovery:DeleteServiceAttributes", json!({ "ServiceId": run.id(), "Attributes": dropped }))?;
     }
     if run.changed("ServiceAttributes") && run.has("ServiceAttributes") {
         run.call(
@@ -159,6 +173,15 @@ fn put_query_log(run: &Run<'_>) -> Step {
         return Ok(());
     }
     run.add("route53:CreateQueryLoggingConfig", json!({ "HostedZoneId": run.id(), "CloudWatchLogsLogGroupArn": group }))
+}
+
+fn health_check_defaults(run: &Run<'_>) -> Value {
+    let mut defaults = run.defaults_of("route53:CreateHealthCheck", "", Value::Null);
+    let kind = text(&run.properties["HealthCheckConfig"]["Type"]);
+    for (field, value) in set(crate::route53::recorded::endpoint_check_defaults(&kind)) {
+        defaults["HealthCheckConfig"][field] = value;
+    }
+    defaults
 }
 
 fn put_health_check(run: &Run<'_>) -> Step {
@@ -243,10 +266,7 @@ fn put_records(run: &Run<'_>) -> Step {
         after.iter().any(|new| ["Name", "SetIdentifier", "Type"].iter().all(|field| new[field] == old[field]))
     };
     for old in before.iter().filter(|old| !is_kept(old)) {
-        run.remove(
-            "route53:ChangeResourceRecordSets",
-            change(run, &[json!({ "Action": "DELETE", "ResourceRecordSet": old })])?,
-        )?;
+        delete_record(run, old)?;
     }
     let action = if run.is_new() { "CREATE" } else { "UPSERT" };
     let changes: Vec<Value> = after.iter().map(|new| json!({ "Action": action, "ResourceRecordSet": new })).collect();
@@ -256,10 +276,30 @@ fn put_records(run: &Run<'_>) -> Step {
 }
 
 fn delete_records(run: &Run<'_>) -> Step {
-    for record in records(run.properties) {
-        // The records have gone with their zone.
-        let Ok(request) = change(run, &[json!({ "Action": "DELETE", "ResourceRecordSet": record })]) else { break };
-        run.remove("route53:ChangeResourceRecordSets", request)?;
+    // The records have gone with their zone.
+    if zone(run).is_err() {
+        return Ok(());
     }
-    Ok(())
+    records(run.properties).iter().try_for_each(|record| delete_record(run, record))
+}
+
+/// Route 53 has one exception for all invalid changes, so the zone is asked whether the record is gone.
+fn delete_record(run: &Run<'_>, record: &Value) -> Step {
+    let request = change(run, &[json!({ "Action": "DELETE", "ResourceRecordSet": record })])?;
+    match run.remove("route53:ChangeResourceRecordSets", request) {
+        Err(Stop::Failed(_)) if !has_record(run, record)? => Ok(()),
+        result => result,
+    }
+}
+
+fn has_record(run: &Run<'_>, record: &Value) -> Step<bool> {
+    let request = set(json!({
+        "HostedZoneId": zone(run)?, "StartRecordName": record["Name"], "StartRecordType": record["Type"],
+        "StartRecordIdentifier": record["SetIdentifier"], "MaxItems": "1",
+    }));
+    let first = &run.read("route53:ListResourceRecordSets", &request.into(), "/ResourceRecordSets")?[0];
+    let key = |record: &Value| {
+        [crate::route53::whole(&text(&record["Name"])), text(&record["Type"]), text(&record["SetIdentifier"])]
+    };
+    Ok(key(first) == key(record))
 }

@@ -1,7 +1,7 @@
 //! Route 53: hosted zones and their record sets.
 
 mod global;
-mod recorded;
+pub(crate) mod recorded;
 pub(crate) mod restrictions;
 pub(crate) mod tagged;
 mod zones;
@@ -258,7 +258,7 @@ const TAGS: &str = r#"{
 }"#;
 
 /// Names are whole, in small letters, and have `*` as its number.
-fn whole(name: &str) -> String {
+pub(crate) fn whole(name: &str) -> String {
     let name = name.to_lowercase().replace('*', "\\052");
     if name.ends_with('.') { name } else { name + "." }
 }

@@ -60,6 +60,12 @@ fn is_application_s(group: &TargetGroup) -> bool {
     matches!(group.protocol(), ProtocolEnum::Http | ProtocolEnum::Https) || crate::functions::is_for_function(group)
 }
 
+/// A group with the check that it gets if its request describes none.
+pub(super) fn with_defaults(mut group: TargetGroup) -> Result<TargetGroup, AwsError> {
+    Wish::from(&ModifyTargetGroupInput::default()).carry_out(&mut group)?;
+    Ok(group)
+}
+
 impl Wish<'_> {
     /// The group with the check that it has then.
     ///

@@ -1,6 +1,6 @@
 //! CloudFormation's `AWS::ElasticLoadBalancingV2::*` and `AWS::CertificateManager::Certificate`.
 
-use drydock_kit::resources::{ResourceType, Run, Step, items, text};
+use drydock_kit::resources::{Exceptions, ResourceType, Run, Step, items, text};
 use drydock_kit::table::rows::set;
 use serde_json::{Value, json};
 
@@ -14,18 +14,33 @@ const REVOCATIONS: &str = "DrydockRevocationIds";
 /// How long a target group waits for a listener of the load balancer that is its target.
 const LISTENER_WAIT_MS: u64 = 10_000;
 
-pub(crate) const TYPES: &[ResourceType] = &[
+const EXCEPTIONS: Exceptions = Exceptions {
+    missing: "CertificateNotFoundException ListenerNotFoundException LoadBalancerNotFoundException \
+        ResourceNotFoundException RevocationIdNotFoundException RuleNotFoundException \
+        TargetGroupNotFoundException TrustStoreNotFoundException",
+    in_use: "ResourceInUseException TrustStoreInUseException",
+    ..Exceptions::NONE
+};
+
+pub(crate) const TYPES: &[ResourceType] = &EXCEPTIONS.with_types([
     ResourceType::new("AWS::ElasticLoadBalancingV2::LoadBalancer", put_load_balancer, |run| {
         delete(run, "LoadBalancer")
     })
+    .independent(&["SecurityGroups", "Subnets"])
+    .defaults(load_balancer_defaults)
     .named("Name", 32)
     .read(read_load_balancer),
     ResourceType::new("AWS::ElasticLoadBalancingV2::TargetGroup", put_target_group, |run| delete(run, "TargetGroup"))
+        .independent(&["VpcId"])
+        .defaults(health_check_defaults)
         .named("Name", 32)
         .read(read_target_group),
     ResourceType::new("AWS::ElasticLoadBalancingV2::Listener", put_listener, |run| delete(run, "Listener"))
+        .modifier()
+        .defaults(listener_defaults)
         .read(|run| describe(run, "Listener")),
     ResourceType::new("AWS::ElasticLoadBalancingV2::ListenerRule", put_rule, |run| delete(run, "Rule"))
+        .modifier()
         .read(|run| describe(run, "Rule")),
     ResourceType::new("AWS::ElasticLoadBalancingV2::ListenerCertificate", put_certificates, |run| {
         // One call for each, so that a certificate can move to another resource of the stack.
@@ -33,7 +48,8 @@ pub(crate) const TYPES: &[ResourceType] = &[
             let request = run.request("ListenerArn", json!({ "Certificates": [certificate] }));
             run.remove(&operation("RemoveListenerCertificates"), request)
         })
-    }),
+    })
+    .modifier(),
     ResourceType::new("AWS::ElasticLoadBalancingV2::TrustStore", put_trust_store, |run| delete(run, "TrustStore"))
         .named("Name", 32)
         .read(|run| describe(run, "TrustStore"))
@@ -46,7 +62,7 @@ pub(crate) const TYPES: &[ResourceType] = &[
     ResourceType::new("AWS::CertificateManager::Certificate", put_certificate, |run| {
         run.remove("acm:DeleteCertificate", json!({ "CertificateArn": run.id() }))
     }),
-];
+]);
 
 fn operation(name: &str) -> String {
     format!("elasticloadbalancingv2:{name}")
@@ -121,6 +137,12 @@ fn put_attributes(run: &Run<'_>, noun: &str) -> Step {
     Ok(())
 }
 
+fn load_balancer_defaults(run: &Run<'_>) -> Value {
+    let is_application = run.properties["Type"].as_str().is_none_or(|kind| kind == "application");
+    let groups = is_application.then(|| [run.query.state.default_group()]);
+    json!({ "IpAddressType": "ipv4", "SecurityGroups": groups })
+}
+
 fn put_load_balancer(run: &Run<'_>) -> Step {
     if run.is_new() {
         run.refuse_existing(|| {
@@ -168,25 +190,24 @@ fn read_load_balancer(run: &Run<'_>) -> Step<Value> {
     Ok(found)
 }
 
+fn health_check_defaults(run: &Run<'_>) -> Value {
+    let names = ["HealthCheckProtocol", "Protocol", "ProtocolVersion", "TargetType"];
+    let group = serde_json::from_value(names.into_iter().map(|name| (name, run.properties[name].clone())).collect());
+    // The update itself reports a protocol that the group can't have.
+    json!(group.ok().and_then(|group| crate::health_checks::with_defaults(group).ok()))
+}
+
 fn put_target_group(run: &Run<'_>) -> Step {
     if run.is_new() {
         run.refuse_existing(|| {
             run.read(&operation("DescribeTargetGroups"), &json!({ "Names": [run.name] }), "/TargetGroups/0")
         })?;
         let fields = format!("IpAddressType Port Protocol ProtocolVersion TargetType VpcId {HEALTH_CHECK}");
-        let created = create(run, "TargetGroup", run.request(&fields, json!({ "Name": run.name })))?;
+        create(run, "TargetGroup", run.request(&fields, json!({ "Name": run.name })))?;
         run.set("TargetGroupName", run.name);
         run.set("TargetGroupFullName", run.id().rsplit(':').next());
-        // An update that drops a setting of the health check goes back to these values.
-        let defaults = HEALTH_CHECK
-            .split_whitespace()
-            .filter(|field| !run.has(field))
-            .map(|field| (field, created[field].clone()));
-        run.set("DrydockHealthCheck", defaults.collect::<Value>());
     } else if run.changed(HEALTH_CHECK) {
-        let dropped = set(run.attribute("DrydockHealthCheck")).into_iter().filter(|(field, _)| run.changed(field));
-        let fixed = dropped.chain(set(own(run, "TargetGroup"))).collect();
-        call(run, "ModifyTargetGroup", run.request(HEALTH_CHECK, fixed))?;
+        call(run, "ModifyTargetGroup", run.request(HEALTH_CHECK, own(run, "TargetGroup")))?;
     }
     if run.get("TargetType") == "alb" {
         await_listener(run)?;
@@ -233,6 +254,11 @@ fn with_numeric_timeouts(mut request: Value) -> Value {
     request
 }
 
+fn listener_defaults(run: &Run<'_>) -> Value {
+    let is_secure = matches!(run.properties["Protocol"].as_str(), Some("HTTPS" | "TLS"));
+    json!({ "MutualAuthentication": { "Mode": "off" }, "SslPolicy": is_secure.then_some(crate::certificates::DEFAULT_POLICY) })
+}
+
 fn put_listener(run: &Run<'_>) -> Step {
     const FIELDS: &str = "AlpnPolicy Certificates DefaultActions MutualAuthentication Port Protocol SslPolicy";
     if run.is_new() {
@@ -242,10 +268,7 @@ fn put_listener(run: &Run<'_>) -> Step {
             with_numeric_timeouts(run.request(FIELDS, run.request("LoadBalancerArn", Value::Null))),
         )?;
     } else if run.changed(FIELDS) {
-        let mut request = run.request(FIELDS, own(run, "Listener"));
-        if run.changed("MutualAuthentication") && !run.has("MutualAuthentication") {
-            request["MutualAuthentication"] = json!({ "Mode": "off" });
-        }
+        let request = run.request(FIELDS, own(run, "Listener"));
         call(run, "ModifyListener", with_numeric_timeouts(request))?;
     }
     put_attributes(run, "Listener")?;

@@ -15,6 +15,7 @@ pub(crate) const TYPES: &[ResourceType] = &[
     ResourceType::new("AWS::IAM::AccessKey", put_access_key, |run| {
         run.remove("iam:DeleteAccessKey", json!({ "AccessKeyId": run.id() }))
     })
+    .defaults(|run| run.defaults_of("iam:CreateAccessKey", "", Value::Null))
     .recorded(),
 ];
 
@@ -76,7 +77,7 @@ fn put_access_key(run: &Run<'_>) -> Step {
         run.set("SecretAccessKey", response["AccessKey"]["SecretAccessKey"].clone());
     }
     if run.changed("Status") {
-        run.call("iam:UpdateAccessKey", run.request("Status", json!({ "AccessKeyId": run.id(), "Status": "Active" })))?;
+        run.call("iam:UpdateAccessKey", run.request("Status", json!({ "AccessKeyId": run.id() })))?;
     }
     Ok(())
 }

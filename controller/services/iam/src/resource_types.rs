@@ -1,35 +1,43 @@
 //! CloudFormation's `AWS::IAM::*`.
 
 use drydock_kit::Origin::Aws;
-use drydock_kit::resources::{ResourceType, Run, Step, Stop, items, text};
+use drydock_kit::resources::{Exceptions, ResourceType, Run, Step, Stop, items, text};
 use serde_json::{Value, json};
 
 /// The identities that take policies: the word in the names of operations, and the property that lists them.
 const HOLDERS: [(&str, &str); 3] = [("Group", "Groups"), ("Role", "Roles"), ("User", "Users")];
 
-pub(crate) const TYPES: &[ResourceType] = &[
+const EXCEPTIONS: Exceptions =
+    Exceptions { missing: "NoSuchEntityException", existing: "EntityAlreadyExistsException", ..Exceptions::NONE };
+
+pub(crate) const TYPES: &[ResourceType] = &EXCEPTIONS.with_types([
     ResourceType::new("AWS::IAM::Role", put_role, |run| delete_identity(run, "Role"))
+        .defaults(|_| json!({ "Description": "", "MaxSessionDuration": crate::roles::SESSION_SECONDS }))
         .named("RoleName", 64)
         .read(read_role),
-    ResourceType::new("AWS::IAM::Policy", put_policy, |run| remove_policy(run, run.properties, |_, _| true)),
+    ResourceType::new("AWS::IAM::Policy", put_policy, |run| remove_policy(run, run.properties, |_, _| true)).modifier(),
     ResourceType::new(
         "AWS::IAM::RolePolicy",
         |run| put_inline_policy(run, "Role"),
         |run| delete_inline_policy(run, "Role"),
-    ),
+    )
+    .modifier(),
     ResourceType::new(
         "AWS::IAM::UserPolicy",
         |run| put_inline_policy(run, "User"),
         |run| delete_inline_policy(run, "User"),
     )
+    .modifier()
     .recorded(),
     ResourceType::new(
         "AWS::IAM::GroupPolicy",
         |run| put_inline_policy(run, "Group"),
         |run| delete_inline_policy(run, "Group"),
     )
+    .modifier()
     .recorded(),
     ResourceType::new("AWS::IAM::ManagedPolicy", put_managed_policy, delete_managed_policy)
+        .modifier()
         .named("ManagedPolicyName", 128),
     ResourceType::new("AWS::IAM::InstanceProfile", put_profile, delete_profile).named("InstanceProfileName", 128),
     ResourceType::new("AWS::IAM::ServiceLinkedRole", put_linked_role, |run| {
@@ -38,8 +46,9 @@ pub(crate) const TYPES: &[ResourceType] = &[
     ResourceType::new("AWS::IAM::OIDCProvider", put_provider, |run| {
         run.remove("iam:DeleteOpenIDConnectProvider", json!({ "OpenIDConnectProviderArn": run.id() }))
     })
+    .defaults(|run| run.defaults_of("iam:CreateOpenIDConnectProvider", "", Value::Null))
     .recorded(),
-];
+]);
 
 /// A request for a role or a user, with more fields.
 fn of(kind: &str, name: impl Into<Value>, mut fields: Value) -> Value {
@@ -60,8 +69,7 @@ fn put_role(run: &Run<'_>) -> Step {
         run.call("iam:UpdateAssumeRolePolicy", run.request("AssumeRolePolicyDocument>PolicyDocument$", role))?;
     }
     if run.updated("Description MaxSessionDuration") {
-        let defaults = json!({ "RoleName": run.name, "Description": "", "MaxSessionDuration": 3_600 });
-        run.call("iam:UpdateRole", run.request("Description MaxSessionDuration", defaults))?;
+        run.call("iam:UpdateRole", run.request("Description MaxSessionDuration", json!({ "RoleName": run.name })))?;
     }
     put_identity(run, "Role")
 }
@@ -271,6 +279,15 @@ fn put_provider(run: &Run<'_>) -> Step {
         run.created(created["OpenIDConnectProviderArn"].take(), "Arn");
     }
     let provider = json!({ "OpenIDConnectProviderArn": run.id() });
+    if run.updated("ClientIdList") {
+        let request = |client: &Value| json!({ "OpenIDConnectProviderArn": run.id(), "ClientID": client });
+        for client in run.removed("ClientIdList") {
+            run.remove("iam:RemoveClientIDFromOpenIDConnectProvider", request(client))?;
+        }
+        for client in run.added("ClientIdList") {
+            run.add("iam:AddClientIDToOpenIDConnectProvider", request(client))?;
+        }
+    }
     if run.updated("ThumbprintList") {
         run.call("iam:UpdateOpenIDConnectProviderThumbprint", run.request("ThumbprintList", provider.clone()))?;
     }

@@ -26,7 +26,7 @@ const TRUST_MAX: usize = 2_048;
 /// No account can raise that quota any further.
 const TRUST_RAISED_MAX: usize = 8_192;
 /// Seconds of a session, where nobody says how many.
-const SESSION_SECONDS: i32 = 3_600;
+pub(super) const SESSION_SECONDS: i32 = 3_600;
 
 impl Document for Role {
     const KIND: &'static str = "iam:role";

@@ -87,6 +87,7 @@ impl Callee {
             return Ok(write_by_name(apply, self.package, operation, &fields.to_string())?.into());
         };
         let Handler::Write(handler) = rpc.handler else { return Err(fault("The operation isn't a write.").into()) };
+        drydock_kit::resources::audit::check(apply.state, self.package, operation, fields, &[]);
         let mut request = (rpc.request)();
         request.as_blank().deserialize(fields).map_err(|_| fault("The request doesn't fit the operation."))?;
         let unreadable = || fault("The response can't be read.");

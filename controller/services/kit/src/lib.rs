@@ -51,19 +51,11 @@ pub use leader::{Leader, Requester, Write};
 pub use reader::{Reader, Unreadable};
 pub use registry::Registry;
 pub use restrictions::{Concern, Restriction};
-pub use rpc::{DynMessage, Handler, Rpc, apply_message, convert};
+pub use rpc::{DynMessage, Handler, Rpc, apply_message, call, convert};
 pub use service::{Api, Bounds, Service};
 
 /// For how long `status` names a loop or an exhausted limit after it has last occurred.
 pub const PROBLEM_SHOWN_MS: Millis = 3_600_000;
-
-/// A timer's call of an operation whose types all services share, such as those of ECS.
-pub fn call<R: drydock_proto::Operation + serde::Serialize>(request: &R) -> Next {
-    // A path has the form `/drydock.ecs.v1.Ecs/StopTask`.
-    let package = R::PATH.split('.').nth(1).unwrap_or(R::PATH);
-    let operation = R::PATH.rsplit('/').next().unwrap_or(R::PATH);
-    Next::call(package, operation, serde_json::json!(request))
-}
 
 /// A refusal, by the name that the exception has in AWS's model of the service.
 pub fn refused(origin: Origin, exception: &'static str, message: impl Into<String>) -> AwsError {

@@ -3,12 +3,12 @@
 use std::any::Any;
 use std::fmt::Debug;
 
-use drydock_proto::Tabled;
+use drydock_proto::{Operation, Tabled};
 use drydock_state::{Answer, Fail};
 use prost::Message;
 
 use crate::Origin::Gap;
-use crate::{Apply, AwsError, Outcome, Query};
+use crate::{Apply, AwsError, Next, Outcome, Query};
 
 /// One operation, as [`crate::operations`] declares it.
 #[derive(Debug)]
@@ -101,4 +101,27 @@ pub fn apply_message<Q: Message + Default, A: Message, E: From<AwsError> + Into<
     write: impl FnOnce(&mut Apply<'_>, &Q) -> Result<A, E>,
 ) -> Answer {
     convert(request, |request| write(apply, request)).map(Outcome::Answered).map_err(Into::into)
+}
+
+/// A timer's call of an operation with generated types.
+pub fn call<R: Operation + serde::Serialize>(request: &R) -> Next {
+    let (package, operation) = const { names_in(R::PATH) };
+    Next::call(package, operation, serde_json::json!(request))
+}
+
+/// The package and the operation in a path such as `/drydock.ecs.v1.Ecs/StopTask`. Paths are constants, so a malformed one fails the build.
+const fn names_in(path: &str) -> (&str, &str) {
+    let (_, rest) = split_once(path, b'.');
+    let (package, rest) = split_once(rest, b'.');
+    let (_, operation) = split_once(rest, b'/');
+    (package, operation)
+}
+
+const fn split_once(text: &str, separator: u8) -> (&str, &str) {
+    let mut at = 0;
+    while at < text.len() && text.as_bytes()[at] != separator {
+        at += 1;
+    }
+    assert!(0 < at && at + 1 < text.len(), "the path of an rpc has the form /drydock.PACKAGE.v1.SERVICE/OPERATION");
+    (text.split_at(at).0, text.split_at(at + 1).1)
 }

@@ -1,14 +1,19 @@
 //! CloudFormation's types of keys and aliases.
 
-use drydock_kit::resources::{ResourceType, Run, Step, Stop};
+use drydock_kit::resources::{Exceptions, ResourceType, Run, Step, Stop};
+use drydock_kit::table::Records;
 use serde_json::{Value, json};
 
-pub(crate) const TYPES: &[ResourceType] = &[
-    ResourceType::new("AWS::KMS::Key", put_key, delete_key),
+use crate::table::{TABLE, default_policy};
+
+const EXCEPTIONS: Exceptions = Exceptions { missing: "NotFoundException", ..Exceptions::NONE };
+
+pub(crate) const TYPES: &[ResourceType] = &EXCEPTIONS.with_types([
+    ResourceType::new("AWS::KMS::Key", put_key, delete_key).defaults(key_defaults),
     ResourceType::new("AWS::KMS::Alias", put_alias, |run| {
         run.remove("kms:DeleteAlias", json!({ "AliasName": run.id() }))
     }),
-];
+]);
 
 fn delete_key(run: &Run<'_>) -> Step {
     match run.remove("kms:ScheduleKeyDeletion", run.request("PendingWindowInDays", json!({ "KeyId": run.id() }))) {
@@ -16,6 +21,11 @@ fn delete_key(run: &Run<'_>) -> Step {
         Err(Stop::Failed(refusal)) if refusal.exception == "KMSInvalidStateException" => Ok(()),
         result => result,
     }
+}
+
+fn key_defaults(run: &Run<'_>) -> Value {
+    let policy = default_policy(&Records::new(&TABLE, run.query.state, run.query.scope));
+    run.defaults_of("kms:CreateKey", "EnableKeyRotation>KeyRotationEnabled", json!({ "KeyPolicy": policy }))
 }
 
 fn put_key(run: &Run<'_>) -> Step {
@@ -30,18 +40,15 @@ fn put_key(run: &Run<'_>) -> Step {
     }
     let key = json!({ "KeyId": run.id() });
     if run.updated("Description") {
-        run.call(
-            "kms:UpdateKeyDescription",
-            run.request("Description", json!({ "KeyId": run.id(), "Description": "" })),
-        )?;
+        run.call("kms:UpdateKeyDescription", run.request("Description", key.clone()))?;
     }
-    if run.updated("KeyPolicy") && run.has("KeyPolicy") {
+    if run.updated("KeyPolicy") {
         run.call("kms:PutKeyPolicy", run.request("KeyPolicy>Policy$", key.clone()))?;
     }
-    for (property, default, noun) in [("EnableKeyRotation", false, "KeyRotation"), ("Enabled", true, "Key")] {
+    for (property, noun) in [("EnableKeyRotation", "KeyRotation"), ("Enabled", "Key")] {
         if run.changed(property) {
             run.call(
-                &format!("kms:{}{noun}", if run.or(property, default) == true { "Enable" } else { "Disable" }),
+                &format!("kms:{}{noun}", if run.get(property) == true { "Enable" } else { "Disable" }),
                 key.clone(),
             )?;
         }
@@ -49,7 +56,7 @@ fn put_key(run: &Run<'_>) -> Step {
     if run.changed("RotationPeriodInDays") && run.get("EnableKeyRotation") == true {
         run.call(
             "kms:EnableKeyRotation",
-            json!({ "KeyId": run.id(), "RotationPeriodInDays": run.or("RotationPeriodInDays", 365) }),
+            json!({ "KeyId": run.id(), "RotationPeriodInDays": run.get("RotationPeriodInDays") }),
         )?;
     }
     run.retag(&key, ["kms:TagResource", "Tags"], ["kms:UntagResource", "TagKeys"], Some(["TagKey", "TagValue"]))

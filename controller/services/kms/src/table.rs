@@ -319,6 +319,12 @@ fn with_policy(records: &Records<'_>, members: &mut Members) -> Result<(), AwsEr
     }
     members.insert("CustomerMasterKeySpec".to_owned(), form.clone());
     members.insert("KeySpec".to_owned(), form);
+    members.entry("Policy").or_insert_with(|| json!(default_policy(records)));
+    Ok(())
+}
+
+/// The policy of a key that was given none.
+pub(crate) fn default_policy(records: &Records<'_>) -> String {
     let root = records.filling(&[]).text("arn:{partition}:iam::{account}:root");
     let mut policy = json!({
         "Version": "2012-10-17",
@@ -329,6 +335,5 @@ fn with_policy(records: &Records<'_>, members: &mut Members) -> Result<(), AwsEr
         }],
     });
     policy.sort_all_objects();
-    members.entry("Policy").or_insert_with(|| json!(policy.to_string()));
-    Ok(())
+    policy.to_string()
 }

@@ -226,7 +226,7 @@ pub(crate) fn send(
         }
         Some(("lambda", _)) => return events::send(apply, arn, body).map_err(refused),
         Some(("sqs", queue)) => {
-            ("sqs", "SendMessage", json!({ "QueueName": queue, "MessageBody": body, "MessageAttributes": attributes }))
+            ("sqs", "SendMessage", json!({ "QueueUrl": queue, "MessageBody": body, "MessageAttributes": attributes }))
         }
         Some(("sns", _)) => {
             ("sns", "Publish", json!({ "TopicArn": arn, "Message": body, "MessageAttributes": attributes }))

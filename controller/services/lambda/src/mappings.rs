@@ -18,6 +18,8 @@ use crate::proto::lambda::{
 use crate::proto::state::{LambdaMapping, LambdaProgress};
 use crate::{Target, conflict, invalid, not_found, settings, streams, versions};
 
+/// The batch size of a mapping of a queue that was given none.
+pub(crate) const QUEUE_BATCH_SIZE: i32 = 10;
 pub(crate) const ENABLED: &str = "Enabled";
 /// Mappings of a region. Each holds a long poll on the leader, so more are refused.
 const MAPPINGS_MAX: usize = 1_000;
@@ -44,7 +46,7 @@ pub(crate) fn find(state: &State, scope: &Scope, uuid: &str) -> Result<LambdaMap
 
 /// The visibility timeout of the queue with this ARN, in seconds. `None` if the region has no such queue.
 pub(crate) fn visibility_of(state: &State, scope: &Scope, arn: &str) -> Option<u32> {
-    let request = json!({ "QueueName": arn.rsplit(':').next(), "AttributeNames": ["QueueArn", "VisibilityTimeout"] });
+    let request = json!({ "QueueUrl": arn.rsplit(':').next(), "AttributeNames": ["QueueArn", "VisibilityTimeout"] });
     let queue = read_by_name(&Query::new(state, scope), "sqs", "GetQueueAttributes", &request.to_string()).ok()?;
     let seconds = template::text(&queue, "Attributes.VisibilityTimeout").parse().ok();
     seconds.filter(|_| template::text(&queue, "Attributes.QueueArn") == arn)
@@ -220,7 +222,7 @@ pub(crate) fn create_event_source_mapping(
         uuid: Some(uuid),
         event_source_arn: given.event_source_arn,
         function_arn: Some(Name::parse(apply.scope, request.function_name(), None)?.arn()),
-        batch_size: given.batch_size.or(Some(10)),
+        batch_size: given.batch_size.or(Some(QUEUE_BATCH_SIZE)),
         maximum_batching_window_in_seconds: given.maximum_batching_window_in_seconds.or(Some(0)),
         filter_criteria: given.filter_criteria,
         scaling_config: given.scaling_config,

@@ -1,30 +1,45 @@
 //! CloudFormation's `AWS::Lambda::*`.
 
 use drydock_kit::Origin::Aws;
-use drydock_kit::resources::{ResourceType, Run, Step, Stop, entries, items, text};
+use drydock_kit::resources::{Exceptions, ResourceType, Run, Step, Stop, entries, items, text};
+use drydock_kit::table::rows::set;
 use drydock_kit::{Query, SCHEMA_KEPT_DATA};
 use serde_json::{Value, json};
 
 use crate::names::Name;
+use crate::proto::lambda::{CreateEventSourceMappingRequest, EventSourceMappingConfiguration, PackageType};
 use crate::{layers, streams, versions};
 
 const CONFIGURATION: &str = "Role Handler Runtime Description Timeout MemorySize VpcConfig Environment DeadLetterConfig \
                              TracingConfig ImageConfig EphemeralStorage SnapStart LoggingConfig";
 const MAPPING: &str = "FunctionName Enabled BatchSize MaximumBatchingWindowInSeconds FilterCriteria ScalingConfig FunctionResponseTypes \
                        KmsKeyArn>KMSKeyArn MetricsConfig ProvisionedPollerConfig";
+const STREAM_MAPPING: &str = "BisectBatchOnFunctionError DestinationConfig MaximumRecordAgeInSeconds MaximumRetryAttempts \
+    ParallelizationFactor StartingPosition StartingPositionTimestamp TumblingWindowInSeconds";
 
-pub(crate) const TYPES: &[ResourceType] = &[
-    ResourceType::new("AWS::Lambda::Function", put_function, delete_function).named("FunctionName", 64),
+const EXCEPTIONS: Exceptions = Exceptions {
+    missing: "CodeSigningConfigNotFoundException ProvisionedConcurrencyConfigNotFoundException \
+        ResourceNotFoundException",
+    ..Exceptions::NONE
+};
+
+pub(crate) const TYPES: &[ResourceType] = &EXCEPTIONS.with_types([
+    ResourceType::new("AWS::Lambda::Function", put_function, delete_function)
+        .independent(&["Command", "Environment"])
+        .defaults(function_defaults)
+        .named("FunctionName", 64),
     ResourceType::new("AWS::Lambda::Version", put_version, delete_function),
     ResourceType::new("AWS::Lambda::Alias", put_alias, |run| {
         run.remove("lambda:DeleteAlias", run.request("FunctionName Name", Value::Null))
     }),
     ResourceType::new("AWS::Lambda::Permission", put_permission, |run| {
         run.remove("lambda:RemovePermission", run.request("FunctionName", json!({ "StatementId": run.id() })))
-    }),
+    })
+    .modifier(),
     ResourceType::new("AWS::Lambda::EventSourceMapping", put_mapping, |run| {
         run.remove("lambda:DeleteEventSourceMapping", json!({ "UUID": run.id() }))
-    }),
+    })
+    .defaults(mapping_defaults),
     ResourceType::new("AWS::Lambda::EventInvokeConfig", put_event_settings, |run| {
         run.remove("lambda:DeleteFunctionEventInvokeConfig", run.request("FunctionName Qualifier", Value::Null))
     }),
@@ -36,12 +51,14 @@ pub(crate) const TYPES: &[ResourceType] = &[
     }),
     ResourceType::new("AWS::Lambda::LayerVersionPermission", put_layer_permission, |run| {
         run.remove("lambda:RemoveLayerVersionPermission", layer_statement(run)?)
-    }),
+    })
+    .modifier(),
     ResourceType::new("AWS::Lambda::CodeSigningConfig", put_signing_config, |run| {
         run.remove("lambda:DeleteCodeSigningConfig", json!({ "CodeSigningConfigArn": run.id() }))
     })
+    .defaults(|_| json!({ "CodeSigningPolicies": {}, "Description": "" }))
     .recorded(),
-];
+]);
 
 /// Until an upgrade is finished, stacks keep ignoring the properties that the earlier release lacks.
 fn is_upgraded(run: &Run<'_>) -> bool {
@@ -72,6 +89,16 @@ fn with_texts(mut request: Value) -> Value {
     request
 }
 
+fn function_defaults(run: &Run<'_>) -> Value {
+    let mut defaults = json!(crate::configuration::defaults(run.name, PackageType::Zip));
+    for property in ["DeadLetterConfig", "Environment", "ImageConfig", "VpcConfig"] {
+        defaults[property] = json!({});
+    }
+    defaults["KmsKeyArn"] = "".into();
+    defaults["Layers"] = json!([]);
+    defaults
+}
+
 fn put_function(run: &Run<'_>) -> Step {
     let properties = if is_upgraded(run) { format!("{CONFIGURATION} Layers") } else { CONFIGURATION.to_owned() };
     let fields = format!("{properties} KmsKeyArn>KMSKeyArn");
@@ -87,14 +114,10 @@ fn put_function(run: &Run<'_>) -> Step {
         run.set("Arn", arn.clone());
     }
     if run.updated(&format!("{properties} KmsKeyArn")) {
-        // A property that the template has dropped goes back to its default.
-        let defaults = json!({
-            "FunctionName": run.name, "Description": "", "Timeout": 3, "MemorySize": 128, "VpcConfig": {}, "Environment": {},
-            "DeadLetterConfig": {}, "TracingConfig": { "Mode": "PassThrough" }, "ImageConfig": {}, "KMSKeyArn": "",
-            "EphemeralStorage": { "Size": 512 }, "SnapStart": {}, "LoggingConfig": {},
-            "Layers": is_upgraded(run).then(|| json!([])),
-        });
-        run.call("lambda:UpdateFunctionConfiguration", with_texts(run.request(&fields, defaults)))?;
+        run.call(
+            "lambda:UpdateFunctionConfiguration",
+            with_texts(run.request(&fields, json!({ "FunctionName": run.name }))),
+        )?;
     }
     if run.updated("Code Architectures") {
         run.call("lambda:UpdateFunctionCode", code(run))?;
@@ -214,8 +237,7 @@ fn put_signing_config(run: &Run<'_>) -> Step {
         run.created(response["CodeSigningConfig"]["CodeSigningConfigArn"].take(), "CodeSigningConfigArn");
         run.set("CodeSigningConfigId", response["CodeSigningConfig"]["CodeSigningConfigId"].take());
     } else {
-        let defaults = json!({ "CodeSigningConfigArn": run.id(), "Description": "", "CodeSigningPolicies": {} });
-        run.call("lambda:UpdateCodeSigningConfig", run.request(fields, defaults))?;
+        run.call("lambda:UpdateCodeSigningConfig", run.request(fields, json!({ "CodeSigningConfigArn": run.id() })))?;
     }
     retag(run, &run.id().into())
 }
@@ -242,6 +264,19 @@ fn reason_to_record(run: &Run<'_>, source: &str) -> Option<&'static str> {
     }
 }
 
+fn mapping_defaults(run: &Run<'_>) -> Value {
+    let mut mapping =
+        EventSourceMappingConfiguration { batch_size: Some(crate::mappings::QUEUE_BATCH_SIZE), ..Default::default() };
+    if streams::stream_of(&text(&run.properties["EventSourceArn"])).is_some() {
+        streams::settings::create(&mut mapping, &CreateEventSourceMappingRequest::default());
+    }
+    let others = json!({
+        "Enabled": true, "FilterCriteria": {}, "FunctionResponseTypes": [], "KmsKeyArn": "",
+        "MaximumBatchingWindowInSeconds": 0, "MetricsConfig": {}, "ProvisionedPollerConfig": {}, "ScalingConfig": {},
+    });
+    set(json!(mapping)).into_iter().chain(set(others)).collect()
+}
+
 fn put_mapping(run: &Run<'_>) -> Step {
     let source = text(run.get("EventSourceArn"));
     if let Some(reason) = reason_to_record(run, &source) {
@@ -250,27 +285,13 @@ fn put_mapping(run: &Run<'_>) -> Step {
         run.remark(format!("Recorded only: {reason}, so this mapping has no effect."));
         return Ok(());
     }
-    let mut fields = MAPPING.to_owned();
-    let mut defaults = json!({
-        "UUID": run.id(), "Enabled": true, "BatchSize": 10, "MaximumBatchingWindowInSeconds": 0, "FilterCriteria": {},
-        "ScalingConfig": {}, "FunctionResponseTypes": [],
-    });
-    if streams::stream_of(&source).is_some() {
-        let of_streams = json!({
-            "BatchSize": 100, "BisectBatchOnFunctionError": false, "DestinationConfig": {}, "MaximumRecordAgeInSeconds": -1,
-            "MaximumRetryAttempts": -1, "ParallelizationFactor": 1, "TumblingWindowInSeconds": 0,
-            "StartingPosition": null, "StartingPositionTimestamp": null,
-        });
-        for (field, default) in entries(&of_streams) {
-            fields = format!("{fields} {field}");
-            defaults[field] = default.clone();
-        }
-    }
+    let fields =
+        if streams::stream_of(&source).is_some() { format!("{MAPPING} {STREAM_MAPPING}") } else { MAPPING.to_owned() };
     let mut mapping = match run.is_new() {
         true => {
             run.call("lambda:CreateEventSourceMapping", run.request(&fields, json!({ "EventSourceArn": source })))?
         }
-        false => run.call("lambda:UpdateEventSourceMapping", run.request(&fields, defaults))?,
+        false => run.call("lambda:UpdateEventSourceMapping", run.request(&fields, json!({ "UUID": run.id() })))?,
     };
     run.created(mapping["UUID"].take(), "Id");
     run.set("EventSourceMappingArn", mapping["EventSourceMappingArn"].clone());

@@ -57,7 +57,7 @@ pub(crate) fn assemble(apply: &mut Apply<'_>, given: &Members) -> Answered {
     let json = json.filter(|_| text(given, "Operation") != ASSEMBLE);
     let json = json
         .ok_or_else(|| refused(Origin::Machine, "ThrottlingException", "Storing the message took too long. Retry."))?;
-    let response = table::write_by_name(apply, text(given, "Service"), text(given, "Operation"), &json)?;
+    let response = table::write_admitted(apply, text(given, "Service"), text(given, "Operation"), &json)?;
     parts.iter().for_each(|part| apply.remove_document::<RequestPart>(apply.scope, &part.name));
     Ok(response)
 }

@@ -1,86 +1,95 @@
 //! CloudFormation's `AWS::SQS::*` and `AWS::SNS::*`.
 
-use drydock_kit::resources::{ResourceType, Run, Step, items, text};
+use drydock_kit::resources::{Exceptions, ResourceType, Run, Step, items, text};
 use serde_json::{Value, json};
 
 use crate::sqs::refusals::{SETTLING_MS, is_recently_deleted};
 
-/// A queue's attributes, with the values that an update restores when the template drops them.
-const QUEUE: [(&str, &str); 13] = [
-    ("ContentBasedDeduplication", "false"),
-    ("DeduplicationScope", "queue"),
-    ("DelaySeconds", "0"),
-    ("FifoThroughputLimit", "perQueue"),
-    ("KmsDataKeyReusePeriodSeconds", "300"),
-    ("KmsMasterKeyId", ""),
-    ("MaximumMessageSize", "1048576"),
-    ("MessageRetentionPeriod", "345600"),
-    ("ReceiveMessageWaitTimeSeconds", "0"),
-    ("RedriveAllowPolicy", ""),
-    ("RedrivePolicy", ""),
-    ("SqsManagedSseEnabled", "true"),
-    ("VisibilityTimeout", "30"),
+/// The properties that are attributes of the same name.
+const QUEUE: [&str; 13] = [
+    "ContentBasedDeduplication",
+    "DeduplicationScope",
+    "DelaySeconds",
+    "FifoThroughputLimit",
+    "KmsDataKeyReusePeriodSeconds",
+    "KmsMasterKeyId",
+    "MaximumMessageSize",
+    "MessageRetentionPeriod",
+    "ReceiveMessageWaitTimeSeconds",
+    "RedriveAllowPolicy",
+    "RedrivePolicy",
+    "SqsManagedSseEnabled",
+    "VisibilityTimeout",
 ];
-const TOPIC: [(&str, &str); 7] = [
-    ("ContentBasedDeduplication", "false"),
-    ("DisplayName", ""),
-    ("KmsMasterKeyId", ""),
-    ("FifoThroughputScope", "Topic"),
-    ("MaximumMessageSize", "262144"),
-    ("SignatureVersion", "1"),
-    ("TracingConfig", "PassThrough"),
+const TOPIC: [&str; 7] = [
+    "ContentBasedDeduplication",
+    "DisplayName",
+    "KmsMasterKeyId",
+    "FifoThroughputScope",
+    "MaximumMessageSize",
+    "SignatureVersion",
+    "TracingConfig",
 ];
-const SUBSCRIPTION: [(&str, &str); 6] = [
-    ("DeliveryPolicy", ""),
-    ("FilterPolicyScope", "MessageAttributes"),
-    ("FilterPolicy", "{}"),
-    ("RawMessageDelivery", "false"),
-    ("RedrivePolicy", ""),
-    ("SubscriptionRoleArn", ""),
+const SUBSCRIPTION: [&str; 6] = [
+    "DeliveryPolicy",
+    "FilterPolicyScope",
+    "FilterPolicy",
+    "RawMessageDelivery",
+    "RedrivePolicy",
+    "SubscriptionRoleArn",
 ];
 
-pub(crate) const TYPES: &[ResourceType] = &[
+const EXCEPTIONS: Exceptions = Exceptions { missing: "NotFoundException QueueDoesNotExist", ..Exceptions::NONE };
+
+pub(crate) const TYPES: &[ResourceType] = &EXCEPTIONS.with_types([
     ResourceType::new("AWS::SQS::Queue", put_queue, |run| {
         run.remove("sqs:DeleteQueue", json!({ "QueueUrl": run.id() }))
     })
+    .defaults(queue_defaults)
     .named("QueueName", 75)
     .read(read_queue),
-    ResourceType::new("AWS::SQS::QueuePolicy", |run| put_policy(run, "Queues"), |run| delete_policy(run, "Queues")),
+    ResourceType::new("AWS::SQS::QueuePolicy", |run| put_policy(run, "Queues"), |run| delete_policy(run, "Queues"))
+        .modifier(),
     ResourceType::new("AWS::SNS::Topic", put_topic, |run| {
         run.remove("sns:DeleteTopic", json!({ "TopicArn": run.id() }))
     })
     .named("TopicName", 251)
     .read(|run| run.read("sns:GetTopicAttributes", &json!({ "TopicArn": run.id() }), "/Attributes")),
-    ResourceType::new("AWS::SNS::TopicPolicy", |run| put_policy(run, "Topics"), |run| delete_policy(run, "Topics")),
+    ResourceType::new("AWS::SNS::TopicPolicy", |run| put_policy(run, "Topics"), |run| delete_policy(run, "Topics"))
+        .modifier(),
     ResourceType::new(
         "AWS::SQS::QueueInlinePolicy",
         |run| put_inline_policy(run, "Queues", "Queue"),
         |run| set_policy(run, "Queues", run.get("Queue"), ""),
-    ),
+    )
+    .modifier(),
     ResourceType::new(
         "AWS::SNS::TopicInlinePolicy",
         |run| put_inline_policy(run, "Topics", "TopicArn"),
         |run| set_policy(run, "Topics", run.get("TopicArn"), ""),
-    ),
-    ResourceType::new("AWS::SNS::Subscription", put_subscription, |run| unsubscribe(run, &run.id().into())),
-];
+    )
+    .modifier(),
+    ResourceType::new("AWS::SNS::Subscription", put_subscription, |run| unsubscribe(run, &run.id().into())).modifier(),
+]);
 
-/// The attributes that have changed, as text.
-fn changed(run: &Run<'_>, all: &[(&str, &str)]) -> Vec<(String, Value)> {
-    all.iter()
-        .filter(|(name, _)| run.changed(name))
-        .map(|(name, default)| ((*name).to_owned(), text(&run.or(name, *default)).into()))
-        .collect()
+/// The attributes that have changed, as text. A dropped attribute is empty, for which the service restores its default.
+fn changed(run: &Run<'_>, all: &[&str]) -> Vec<(String, Value)> {
+    all.iter().filter(|name| run.changed(name)).map(|name| ((*name).to_owned(), text(run.get(name)).into())).collect()
 }
 
 /// The name and the attributes of a new queue or topic. The property `fifo` says whether it keeps the order of messages.
-fn name_and_attributes(run: &Run<'_>, fifo: &str, all: &[(&str, &str)]) -> (String, Value) {
+fn name_and_attributes(run: &Run<'_>, fifo: &str, all: &[&str]) -> (String, Value) {
     let is_fifo = run.get(fifo) == true;
     let suffix = if is_fifo && !run.has(run.name_property) { ".fifo" } else { "" };
     (
         format!("{}{suffix}", run.name),
         changed(run, all).into_iter().chain(is_fifo.then(|| (fifo.to_owned(), "true".into()))).collect(),
     )
+}
+
+/// The attributes that can't be empty. A standard queue would refuse the first, and the second would get the first releases' lower limit.
+fn queue_defaults(_: &Run<'_>) -> Value {
+    json!({ "ContentBasedDeduplication": false, "MaximumMessageSize": crate::payload::BYTES_MAX })
 }
 
 fn put_queue(run: &Run<'_>) -> Step {
@@ -100,6 +109,13 @@ fn put_queue(run: &Run<'_>) -> Step {
         if run.has("KmsMasterKeyId") && !run.has("SqsManagedSseEnabled") {
             attributes["SqsManagedSseEnabled"] = "false".into();
         }
+        // A queue keeps the settings that its key has implied.
+        if run.changed("KmsMasterKeyId") && !run.has("KmsMasterKeyId") {
+            for name in ["KmsDataKeyReusePeriodSeconds", "SqsManagedSseEnabled"] {
+                attributes[name] = text(run.get(name)).into();
+            }
+        }
+
         run.call("sqs:SetQueueAttributes", json!({ "QueueUrl": run.id(), "Attributes": attributes }))?;
     }
     run.retag(&json!({ "QueueUrl": run.id() }), ["sqs:TagQueue", "Tags"], ["sqs:UntagQueue", "TagKeys"], None)

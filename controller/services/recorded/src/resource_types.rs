@@ -1,13 +1,27 @@
 //! CloudFormation's types for the services that are only recorded.
 
 use drydock_kit::SCHEMA_KEPT_DATA;
-use drydock_kit::resources::{ResourceType, Run, Step, items, text};
+use drydock_kit::resources::{Exceptions, ResourceType, Run, Step, items, text};
 use drydock_kit::table::rows::set;
 use serde_json::{Value, json};
 
-pub(crate) const TYPES: &[ResourceType] = &[
-    ResourceType::new("AWS::EFS::FileSystem", put_file_system, |run| delete_in_efs(run, "FileSystem")),
-    ResourceType::new("AWS::EFS::MountTarget", put_mount_target, |run| delete_in_efs(run, "MountTarget")).recorded(),
+const EXCEPTIONS: Exceptions = Exceptions {
+    missing: "AccessPointNotFound AssociationDoesNotExist EntityNotFound FileSystemNotFound MountTargetNotFound \
+        NoSuchCachePolicy NoSuchCloudFrontOriginAccessIdentity NoSuchDistribution NoSuchFunctionExists \
+        NoSuchMonitoringSubscription NoSuchOriginAccessControl NoSuchOriginRequestPolicy NoSuchPublicKey \
+        NoSuchResource NoSuchResponseHeadersPolicy ResourceNotFoundException WAFNonexistentItemException",
+    in_use: "CachePolicyInUse CannotDeleteEntityWhileInUse FileSystemInUse FunctionInUse OriginRequestPolicyInUse \
+        PublicKeyInUse ResourceInUse ResponseHeadersPolicyInUse",
+    existing: "DuplicateDocumentContent",
+};
+
+pub(crate) const TYPES: &[ResourceType] = &EXCEPTIONS.with_types([
+    ResourceType::new("AWS::EFS::FileSystem", put_file_system, |run| delete_in_efs(run, "FileSystem"))
+        .defaults(|run| run.defaults_of("efs:CreateFileSystem", "", Value::Null)),
+    ResourceType::new("AWS::EFS::MountTarget", put_mount_target, |run| delete_in_efs(run, "MountTarget"))
+        .modifier()
+        .independent(&["SecurityGroups"])
+        .recorded(),
     ResourceType::new("AWS::EFS::AccessPoint", put_access_point, |run| delete_in_efs(run, "AccessPoint")),
     ResourceType::new("AWS::WAFv2::WebACL", |run| put_in_waf(run, "WebACL"), |run| delete_in_waf(run, "WebACL"))
         .named("Name", 128)
@@ -22,7 +36,7 @@ pub(crate) const TYPES: &[ResourceType] = &[
     )
     .named("Name", 128)
     .recorded(),
-    ResourceType::new("AWS::WAFv2::WebACLAssociation", put_association, delete_association).recorded(),
+    ResourceType::new("AWS::WAFv2::WebACLAssociation", put_association, delete_association).modifier().recorded(),
     ResourceType::new(
         "AWS::WAFv2::RegexPatternSet",
         |run| put_in_waf(run, "RegexPatternSet"),
@@ -41,13 +55,16 @@ pub(crate) const TYPES: &[ResourceType] = &[
     ResourceType::new("AWS::XRay::Group", put_trace_group, |run| {
         run.remove("xray:DeleteGroup", json!({ "GroupARN": run.id() }))
     })
+    .defaults(|run| run.defaults_of("xray:CreateGroup", "", json!({ "FilterExpression": "" })))
     .replaced_by("GroupName")
     .recorded(),
     ResourceType::new("AWS::XRay::SamplingRule", put_sampling_rule, |run| {
         run.remove("xray:DeleteSamplingRule", json!({ "RuleARN": run.id() }))
     })
+    .independent(&["ServiceName"])
+    .replaced_by("SamplingRule/RuleName")
     .recorded(),
-];
+]);
 
 /// Creates a resource of EFS if it is new.
 fn create_in_efs(run: &Run<'_>, noun: &str, request: Value) -> Step {
@@ -76,12 +93,11 @@ fn put_file_system(run: &Run<'_>) -> Step {
     if run.updated(THROUGHPUT) {
         run.call("efs:UpdateFileSystem", run.request(THROUGHPUT, own.clone()))?;
     }
-    for (property, operation, default) in [
-        ("BackupPolicy", "efs:PutBackupPolicy", json!({ "Status": "DISABLED" })),
-        ("LifecyclePolicies", "efs:PutLifecycleConfiguration", json!([])),
-    ] {
+    for (property, operation) in
+        [("BackupPolicy", "efs:PutBackupPolicy"), ("LifecyclePolicies", "efs:PutLifecycleConfiguration")]
+    {
         if run.changed(property) {
-            run.call(operation, json!({ "FileSystemId": run.id(), property: run.or(property, default) }))?;
+            run.call(operation, json!({ "FileSystemId": run.id(), property: run.get(property) }))?;
         }
     }
     let _ = run.get("BypassPolicyLockoutSafetyCheck");

@@ -1,16 +1,20 @@
 //! The types in CloudFormation.
 
 use drydock_kit::Origin::Gap;
-use drydock_kit::resources::{ResourceType, Run, Step, camel, entries, text};
+use drydock_kit::resources::{Exceptions, ResourceType, Run, Step, camel, entries, text};
 use drydock_kit::{AwsError, refused};
 use serde_json::{Value, json};
 
 use crate::{DEFINITION_OBJECT, VALUE_BYTES_MAX, versions};
 
-pub(crate) const TYPES: &[ResourceType] = &[
+const EXCEPTIONS: Exceptions =
+    Exceptions { missing: "ActivityDoesNotExist ResourceNotFound StateMachineDoesNotExist", ..Exceptions::NONE };
+
+pub(crate) const TYPES: &[ResourceType] = &EXCEPTIONS.with_types([
     ResourceType::new("AWS::StepFunctions::StateMachine", put_machine, |run| {
         run.remove("stepfunctions:DeleteStateMachine", json!({ "stateMachineArn": run.id() }))
     })
+    .defaults(|run| run.defaults_of("stepfunctions:CreateStateMachine", "", Value::Null))
     .named("StateMachineName", 80)
     .read(read_machine),
     ResourceType::new("AWS::StepFunctions::Activity", put_activity, |run| {
@@ -23,7 +27,7 @@ pub(crate) const TYPES: &[ResourceType] = &[
         run.remove("stepfunctions:DeleteStateMachineAlias", json!({ "stateMachineAliasArn": run.id() }))
     })
     .named("Name", 80),
-];
+]);
 
 fn retag(run: &Run<'_>) -> Step {
     let tag = ["stepfunctions:TagResource", "tags"];

@@ -1,22 +1,31 @@
 //! CloudFormation's types for buckets and repositories.
 
-use drydock_kit::resources::{ResourceType, Run, Step, camel, items, text};
+use drydock_kit::resources::{Exceptions, ResourceType, Run, Step, camel, items, text};
 use drydock_kit::table::rows::set;
 use serde_json::{Value, json};
 
-pub(crate) const TYPES: &[ResourceType] = &[
+const EXCEPTIONS: Exceptions = Exceptions {
+    missing: "LifecyclePolicyNotFoundException NoSuchBucket PullThroughCacheRuleNotFoundException \
+        RegistryPolicyNotFoundException RepositoryNotFoundException RepositoryPolicyNotFoundException \
+        ResourceNotFoundException",
+    in_use: "ResourceInUseException",
+    ..Exceptions::NONE
+};
+
+pub(crate) const TYPES: &[ResourceType] = &EXCEPTIONS.with_types([
     ResourceType::new("AWS::S3::Bucket", put_bucket, |run| run.remove("s3:DeleteBucket", json!({ "Bucket": run.name })))
         .named("BucketName", 63)
         .lower_case()
         .read(|run| Ok(json!({ "VersioningConfiguration": run.read("s3:GetBucketVersioning", &json!({ "Bucket": run.name }), "")? }))),
-    ResourceType::new("AWS::S3::BucketPolicy", put_bucket_policy, |run| run.remove("s3:DeleteBucketPolicy", run.request("Bucket", Value::Null))),
+    ResourceType::new("AWS::S3::BucketPolicy", put_bucket_policy, |run| run.remove("s3:DeleteBucketPolicy", run.request("Bucket", Value::Null))).modifier(),
     ResourceType::new("AWS::ECR::Repository", put_repository, |run| {
         run.remove("ecr:DeleteRepository", run.request("EmptyOnDelete>force", json!({ "repositoryName": run.name })))
     })
     .named("RepositoryName", 256)
+    .defaults(|run| run.defaults_of("ecr:CreateRepository", "", Value::Null))
     .lower_case()
     .read(|run| run.read("ecr:DescribeRepositories", &json!({ "repositoryNames": [run.name] }), "/repositories/0")),
-];
+]);
 
 /// A list of structures, with other names for some of their fields.
 fn renamed(list: &Value, names: &[(&str, &str)]) -> Value {
@@ -192,11 +201,9 @@ fn put_repository(run: &Run<'_>) -> Step {
         run.set("Arn", created["repository"]["repositoryArn"].take());
         run.set("RepositoryUri", created["repository"]["repositoryUri"].take());
     }
-    for (property, default) in
-        [("ImageScanningConfiguration", json!({ "ScanOnPush": false })), ("ImageTagMutability", "MUTABLE".into())]
-    {
+    for property in ["ImageScanningConfiguration", "ImageTagMutability"] {
         if run.updated(property) {
-            run.call(&format!("ecr:Put{property}"), with(property, json!({ property: default })))?;
+            run.call(&format!("ecr:Put{property}"), with(property, Value::Null))?;
         }
     }
     let lifecycle = &run.get("LifecyclePolicy")["LifecyclePolicyText"];

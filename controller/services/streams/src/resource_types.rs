@@ -1,14 +1,18 @@
 //! CloudFormation's `AWS::Kinesis::*`.
 
-use drydock_kit::resources::{ResourceType, Run, Step};
+use drydock_kit::resources::{Exceptions, ResourceType, Run, Step};
 use serde_json::{Value, json};
 
 use crate::settings::RETENTION_HOURS_MIN;
 
-pub(crate) const TYPES: &[ResourceType] = &[
+const EXCEPTIONS: Exceptions =
+    Exceptions { missing: "ResourceNotFoundException", in_use: "ResourceInUseException", ..Exceptions::NONE };
+
+pub(crate) const TYPES: &[ResourceType] = &EXCEPTIONS.with_types([
     ResourceType::new("AWS::Kinesis::Stream", put_stream, |run| {
         run.remove("kinesis:DeleteStream", json!({ "StreamName": run.id(), "EnforceConsumerDeletion": true }))
     })
+    .defaults(stream_defaults)
     .named("Name", 128),
     ResourceType::new("AWS::Kinesis::StreamConsumer", put_consumer, |run| {
         run.remove("kinesis:DeregisterStreamConsumer", json!({ "ConsumerARN": run.id() }))
@@ -16,8 +20,9 @@ pub(crate) const TYPES: &[ResourceType] = &[
     ResourceType::new("AWS::Kinesis::ResourcePolicy", put_policy, |run| {
         run.remove("kinesis:DeleteResourcePolicy", json!({ "ResourceARN": run.id() }))
     })
+    .modifier()
     .recorded(),
-];
+]);
 
 fn stream_arn(run: &Run<'_>) -> String {
     run.arn("kinesis", &format!("stream/{}", run.name))
@@ -26,6 +31,14 @@ fn stream_arn(run: &Run<'_>) -> String {
 fn call(run: &Run<'_>, operation: &str, mut request: Value) -> Step {
     request["StreamARN"] = stream_arn(run).into();
     run.call(&format!("kinesis:{operation}"), request).map(drop)
+}
+
+fn stream_defaults(_: &Run<'_>) -> Value {
+    json!({
+        "MaxRecordSizeInKiB": crate::streams::RECORD_KIB_DEFAULT, "RecordDistributionStrategy": "USER_PARTITION_KEY",
+        "RetentionPeriodHours": RETENTION_HOURS_MIN, "StreamModeDetails": { "StreamMode": "PROVISIONED" },
+        "WarmThroughputMiBps": 0,
+    })
 }
 
 fn put_stream(run: &Run<'_>) -> Step {
@@ -58,18 +71,18 @@ fn put_stream(run: &Run<'_>) -> Step {
 
 fn update_capacity(run: &Run<'_>) -> Step {
     let mut settings = [
-        ("UpdateStreamMode", "StreamModeDetails", json!({ "StreamMode": "PROVISIONED" })),
-        ("UpdateMaxRecordSize", "MaxRecordSizeInKiB", json!(1_024)),
-        ("UpdateStreamWarmThroughput", "WarmThroughputMiBps", json!(0)),
-        ("UpdateStreamRecordDistributionStrategy", "RecordDistributionStrategy", json!("USER_PARTITION_KEY")),
+        ("UpdateStreamMode", "StreamModeDetails"),
+        ("UpdateMaxRecordSize", "MaxRecordSizeInKiB"),
+        ("UpdateStreamWarmThroughput", "WarmThroughputMiBps"),
+        ("UpdateStreamRecordDistributionStrategy", "RecordDistributionStrategy"),
     ];
     // A stream can leave the on-demand mode only after it has left this strategy.
     if run.before["RecordDistributionStrategy"] == "AUTO" {
         settings.reverse();
     }
-    for (operation, property, default) in settings {
+    for (operation, property) in settings {
         if run.updated(property) {
-            call(run, operation, json!({ property: run.or(property, default) }))?;
+            call(run, operation, json!({ property: run.get(property) }))?;
         }
     }
     if run.updated("ShardCount") && run.has("ShardCount") {
@@ -87,7 +100,7 @@ fn put_retention(run: &Run<'_>) -> Step {
     if !run.changed("RetentionPeriodHours") {
         return Ok(());
     }
-    let hours = run.or("RetentionPeriodHours", RETENTION_HOURS_MIN);
+    let hours = run.get("RetentionPeriodHours");
     let current = crate::streams::with_name(run.query.state, run.query.scope, run.name)?.retention_hours;
     let operation = match hours.as_u64() {
         Some(hours) if hours == current => return Ok(()),

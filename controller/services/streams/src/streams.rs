@@ -16,6 +16,8 @@ use crate::fields::{check_name, in_range, page_size, seconds};
 use crate::proto::state::{KinesisAttachments, KinesisStream};
 use crate::{IN_USE, VALIDATION, attachments, consumers, invalid, listing, not_found, resharding, settings};
 
+/// The largest record of a new stream.
+pub(crate) const RECORD_KIB_DEFAULT: u64 = 1_024;
 /// The shards with which an on-demand stream starts.
 pub(crate) const ON_DEMAND_SHARDS: u64 = 4;
 /// Shards in one response of DescribeStream.
@@ -148,7 +150,7 @@ pub(crate) fn create(apply: &mut Apply<'_>, request: &Members) -> Answered {
         created_at: apply.now,
         is_on_demand: shard_count.is_none(),
         retention_hours: settings::RETENTION_HOURS_MIN,
-        record_kib_max: 1_024,
+        record_kib_max: RECORD_KIB_DEFAULT,
         ..KinesisStream::default()
     };
     settings::change(&mut stream, request)?;

@@ -101,7 +101,8 @@ impl Default for World {
 impl World {
     /// A world with these services beside ECS.
     pub fn with(services: &[&'static Service]) -> Self {
-        let registry = Box::leak(Box::new(Registry::new(services.to_vec().leak())));
+        let services = [services, &[&drydock_kit::resources::audit::AUDITOR]].concat();
+        let registry = Box::leak(Box::new(Registry::new(services.leak())));
         Self { state: State::default().with_services(registry), ..Self::default() }
     }
 

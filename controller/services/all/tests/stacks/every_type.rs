@@ -2,8 +2,9 @@
 
 use drydock_cloudformation::proto::state::StackResource;
 use drydock_cloudformation::{Template, dry};
-use drydock_kit::Query;
 use drydock_kit::resources::{entries, text};
+use drydock_kit::{Next, Query};
+use drydock_leader::timers::Timers;
 use serde_json::{Value, json};
 
 use super::{Cloud, list};
@@ -16,9 +17,13 @@ pub(super) fn schema(type_name: &str) -> Value {
 
 /// Creates the resources that need no real controller, each with its logical id in the tag `team`, and with the policy Retain.
 pub(super) fn create(cloud: &mut Cloud) -> Vec<StackResource> {
+    create_with(cloud, "Retain")
+}
+
+fn create_with(cloud: &mut Cloud, deletion_policy: &str) -> Vec<StackResource> {
     let mut template = Template::parse(include_str!("../../../../../tests/templates/every-type.yaml")).unwrap().root;
     for (id, resource) in template["Resources"].as_object_mut().unwrap() {
-        resource["DeletionPolicy"] = "Retain".into();
+        resource["DeletionPolicy"] = deletion_policy.into();
         let schema = schema(&text(&resource["Type"]));
         let property = text(&schema["tags"]);
         if !property.is_empty() {
@@ -92,4 +97,36 @@ fn an_imported_resource_has_the_attributes_of_a_created_one() {
         }
     }
     assert!(faults.is_empty() && compared > 30, "{compared} attributes: {faults:#?}");
+}
+
+#[test]
+fn a_deletion_succeeds_if_a_user_has_just_made_each_of_its_calls() {
+    let mut cloud = Cloud::new();
+    create_with(&mut cloud, "Delete");
+    let group = cloud.physical_id("every", "GuardedLogs");
+    drydock_world::done(
+        &mut cloud.world,
+        "logs:PutLogGroupDeletionProtection",
+        json!({ "logGroupIdentifier": group, "deletionProtectionEnabled": false }),
+    );
+    let id = cloud.stack(&json!("every"))["StackId"].take();
+    cloud.done("DeleteStack", json!({ "StackName": id }));
+    let mut repeated = 0;
+    while cloud.stack(&id)["StackStatus"] == "DELETE_IN_PROGRESS" {
+        while let Some(due) = cloud.world.next_due(&mut Timers::default(), None) {
+            // A disabled distribution gets a new ETag, so the stack's own update would rightly be refused.
+            if let Next::Call { service, operation, request } = &due.action
+                && *due.key.kind == *drydock_cloudformation::CALL_KIND
+                && operation != "UpdateDistribution"
+            {
+                repeated += usize::from(
+                    drydock_world::ask(&mut cloud.world, &format!("{service}:{operation}"), request).is_ok(),
+                );
+            }
+            cloud.world.run_next_timer(&mut Timers::default(), None);
+        }
+        cloud.tick();
+    }
+    let failures: Vec<String> = cloud.events(&id).into_iter().filter(|event| event.contains("DELETE_FAILED")).collect();
+    assert!(failures.is_empty() && repeated > 100, "{repeated} calls: {failures:#?}");
 }

@@ -3,8 +3,10 @@
 mod adoption;
 mod custom;
 mod custom_simulated;
+mod dropped;
 mod ecs;
 mod every_type;
+mod internal_calls;
 mod like_aws;
 mod networks;
 mod omissions;

@@ -6,7 +6,7 @@ use drydock_kit::Origin::{Aws, Gap};
 use drydock_kit::proto::state::RecordedResource;
 use drydock_kit::resources::{self, entries, items};
 use drydock_kit::table::rows::{set, text};
-use drydock_kit::table::{self, Changed, Does, Members, Operation, Records, write_by_name};
+use drydock_kit::table::{self, Changed, Does, Members, Operation, Records, write_admitted, write_by_name};
 use drydock_kit::{Apply, AwsError, refused};
 use drydock_proto::edge::gateway_route::Backend;
 use drydock_proto::edge::{Gateway, GatewayCors, GatewayKind, GatewayLink, GatewayMapping, GatewayRoute, GatewayStage};
@@ -405,7 +405,7 @@ fn quick_integration(target: &str) -> Members {
 fn create_quickly(apply: &mut Apply<'_>, id: &str, api: &Members) -> Result<(), AwsError> {
     let mut create = |operation: &str, mut request: Value| {
         (request["ApiId"], request["ApiGatewayManaged"]) = (id.into(), true.into());
-        write_by_name(apply, TABLE.name, operation, &request.to_string())
+        write_admitted(apply, TABLE.name, operation, &request.to_string())
     };
     let integration = quick_integration(text(api, "Target")).into();
     let target = format!("integrations/{}", text(&create("CreateIntegration", integration)?, "IntegrationId"));

@@ -5,20 +5,21 @@ use drydock_kit::resources::{ResourceType, Run, Step, text};
 use drydock_kit::table::Records;
 use serde_json::{Value, json};
 
-use super::{
-    changes, delete, delete_http, endpoint_changes, lower, lowered, put_http, request, resets, retag_http, update,
-};
+use super::{changes, delete, delete_http, endpoint_changes, lower, lowered, put_http, request, retag_http, update};
 use crate::domains::NO_BASE_PATH;
 use crate::{publishing, rest};
 
 pub(crate) const TYPES: &[ResourceType] = &[
     ResourceType::new("AWS::ApiGatewayV2::DomainName", put_http_domain, |run| {
         delete_http(run, "DomainName", "DomainName")
-    }),
+    })
+    .defaults(|run| run.defaults_of("apigatewayv2:CreateDomainName", "", Value::Null)),
     ResourceType::new("AWS::ApiGatewayV2::ApiMapping", put_http_mapping, |run| {
         run.remove("apigatewayv2:DeleteApiMapping", run.request("DomainName", json!({ "ApiMappingId": run.id() })))
-    }),
-    ResourceType::new("AWS::ApiGateway::DomainName", put_domain, |run| delete(run, "DomainName", "domainName")),
+    })
+    .defaults(|run| run.defaults_of("apigatewayv2:CreateApiMapping", "", Value::Null)),
+    ResourceType::new("AWS::ApiGateway::DomainName", put_domain, |run| delete(run, "DomainName", "domainName"))
+        .defaults(|run| run.defaults_of("apigateway:CreateDomainName", "", Value::Null)),
     ResourceType::new("AWS::ApiGateway::BasePathMapping", put_mapping, |run| {
         run.remove("apigateway:DeleteBasePathMapping", mapping_key(run))
     }),
@@ -43,7 +44,7 @@ fn put_http_domain(run: &Run<'_>) -> Step {
 }
 
 fn put_http_mapping(run: &Run<'_>) -> Step {
-    put_http(run, "ApiMapping", "ApiMappingId", "*", resets(run, &json!({ "ApiMappingKey": "" })))
+    put_http(run, "ApiMapping", "ApiMappingId", "*", json!({}))
 }
 
 fn put_domain(run: &Run<'_>) -> Step {

@@ -5,7 +5,7 @@ pub(crate) mod parts;
 
 use drydock_kit::Origin::Gap;
 use drydock_kit::gateways;
-use drydock_kit::resources::{ResourceType, Run, Step, Stop, entries, items, text};
+use drydock_kit::resources::{Exceptions, ResourceType, Run, Step, Stop, entries, items, text};
 use drydock_kit::table::Records;
 use drydock_kit::table::rows::set;
 use serde_json::{Value, json};
@@ -16,34 +16,45 @@ use crate::{publishing, rest};
 
 const METHOD: &str = "RestApiId>restApiId ResourceId>resourceId HttpMethod>httpMethod";
 
-pub(crate) const TYPES: &[ResourceType] = &[
-    ResourceType::new("AWS::ApiGatewayV2::Api", put_http_api, |run| delete_http(run, "Api", "ApiId")),
-    ResourceType::new("AWS::ApiGatewayV2::Route", put_http_route, |run| delete_http(run, "Route", "RouteId")),
+const EXCEPTIONS: Exceptions = Exceptions { missing: "NotFoundException", ..Exceptions::NONE };
+
+pub(crate) const TYPES: &[ResourceType] = &EXCEPTIONS.with_types([
+    ResourceType::new("AWS::ApiGatewayV2::Api", put_http_api, |run| delete_http(run, "Api", "ApiId"))
+        .defaults(|run| run.defaults_of("apigatewayv2:CreateApi", "", json!({ "Description": "", "Version": "" }))),
+    ResourceType::new("AWS::ApiGatewayV2::Route", put_http_route, |run| delete_http(run, "Route", "RouteId"))
+        .modifier()
+        .defaults(route_defaults),
     ResourceType::new("AWS::ApiGatewayV2::Integration", put_http_integration, |run| {
         delete_http(run, "Integration", "IntegrationId")
-    }),
-    ResourceType::new("AWS::ApiGatewayV2::Stage", put_http_stage, |run| delete_http(run, "Stage", "StageName")),
+    })
+    .defaults(integration_defaults),
+    ResourceType::new("AWS::ApiGatewayV2::Stage", put_http_stage, |run| delete_http(run, "Stage", "StageName"))
+        .defaults(|_| json!({ "ClientCertificateId": "", "Description": "" })),
     ResourceType::new(
         "AWS::ApiGatewayV2::Deployment",
         |run| put_http(run, "Deployment", "DeploymentId", "*", json!({})),
         |run| delete_http(run, "Deployment", "DeploymentId"),
-    ),
+    )
+    .defaults(|_| json!({ "Description": "" })),
     ResourceType::new("AWS::ApiGatewayV2::VpcLink", put_http_link, |run| delete_http(run, "VpcLink", "VpcLinkId")),
-    ResourceType::new("AWS::ApiGateway::RestApi", put_api, |run| delete(run, "RestApi", "restApiId")),
+    ResourceType::new("AWS::ApiGateway::RestApi", put_api, |run| delete(run, "RestApi", "restApiId"))
+        .defaults(api_defaults),
     ResourceType::new("AWS::ApiGateway::Resource", put_resource, |run| delete(run, "Resource", "resourceId")),
     ResourceType::new("AWS::ApiGateway::Method", put_method, |run| {
         run.remove("apigateway:DeleteMethod", run.request(METHOD, Value::Null))
-    }),
+    })
+    .modifier(),
     ResourceType::new("AWS::ApiGateway::Deployment", put_deployment, delete_deployment),
     ResourceType::new("AWS::ApiGateway::Stage", put_stage, |run| delete(run, "Stage", "stageName")),
     ResourceType::new("AWS::ApiGateway::ApiKey", put_key, |run| delete(run, "ApiKey", "apiKey")).named("Name", 64),
-    ResourceType::new("AWS::ApiGateway::UsagePlan", put_plan, |run| delete(run, "UsagePlan", "usagePlanId")),
+    ResourceType::new("AWS::ApiGateway::UsagePlan", put_plan, |run| delete(run, "UsagePlan", "usagePlanId"))
+        .defaults(|run| json!({ "UsagePlanName": run.name })),
     ResourceType::new("AWS::ApiGateway::UsagePlanKey", put_plan_key, |run| {
         run.remove("apigateway:DeleteUsagePlanKey", run.request("UsagePlanId>usagePlanId KeyId>keyId", Value::Null))
     }),
     ResourceType::new("AWS::ApiGateway::VpcLink", put_link, |run| delete(run, "VpcLink", "vpcLinkId")),
     ResourceType::new("AWS::ApiGateway::Account", put_account, |_| Ok(())).recorded(),
-];
+]);
 
 fn arn(run: &Run<'_>, path: &str) -> String {
     let region = &run.query.scope.region;
@@ -132,16 +143,24 @@ fn put_http_api(run: &Run<'_>) -> Step {
     retag_http(run, &format!("apis/{}", run.id()))
 }
 
-/// The values for the properties that an update has dropped, because the operations leave absent fields as they are.
-fn resets(run: &Run<'_>, defaults: &Value) -> Value {
-    let dropped =
-        entries(defaults).filter(|(name, _)| run.before.get(name).is_some() && run.properties.get(name).is_none());
-    dropped.map(|(name, value)| (name.clone(), value.clone())).collect()
+fn route_defaults(run: &Run<'_>) -> Value {
+    let others = json!({
+        "AuthorizationScopes": [], "AuthorizerId": "", "ModelSelectionExpression": "", "OperationName": "",
+        "RouteResponseSelectionExpression": "", "Target": "",
+    });
+    run.defaults_of("apigatewayv2:CreateRoute", "", others)
 }
 
 fn put_http_route(run: &Run<'_>) -> Step {
-    let defaults = json!({ "AuthorizationType": "NONE", "AuthorizerId": "", "AuthorizationScopes": [] });
-    put_http(run, "Route", "RouteId", "*", resets(run, &defaults))
+    put_http(run, "Route", "RouteId", "*", json!({}))
+}
+
+fn integration_defaults(run: &Run<'_>) -> Value {
+    let others = json!({
+        "ConnectionId": "", "CredentialsArn": "", "Description": "", "IntegrationSubtype": "", "TemplateSelectionExpression": "",
+        "TlsConfig": {},
+    });
+    run.defaults_of("apigatewayv2:CreateIntegration", "", others)
 }
 
 fn put_http_integration(run: &Run<'_>) -> Step {
@@ -272,6 +291,14 @@ fn endpoint_changes(run: &Run<'_>) -> Vec<Value> {
     patches
 }
 
+fn api_defaults(run: &Run<'_>) -> Value {
+    // A dropped property gives way to the definition.
+    if has_definition(run) {
+        return Value::Null;
+    }
+    run.defaults_of("apigateway:CreateRestApi", "", json!({ "Name": run.name }))
+}
+
 fn put_api(run: &Run<'_>) -> Step {
     let fixed = json!({ "Name": run.name, "EndpointConfiguration": lowered(run.get("EndpointConfiguration")) });
     let scalars =
@@ -356,6 +383,7 @@ fn remark_url(run: &Run<'_>) {
 fn put_deployment(run: &Run<'_>) -> Step {
     let fixed = json!({ "CanarySettings": lowered(run.get("DeploymentCanarySettings")) });
     create(run, "Deployment", request(run, "RestApiId Description StageName", fixed), "DeploymentId")?;
+    parts::patch(run, "Deployment", "deploymentId", &parts::replacements(run, "Description"))?;
     remark_url(run);
     if run.has("StageName") && run.changed("StageDescription") {
         let description = run.get("StageDescription");
@@ -453,6 +481,9 @@ fn put_plan(run: &Run<'_>) -> Step {
     create(run, "UsagePlan", request(run, "UsagePlanName>Name Description", fixed), "Id")?;
     let stage = |own: &Value| format!("{}:{}", text(&own["ApiId"]), text(&own["Stage"]));
     let mut patches = [changes(run, "Description Throttle Quota"), list_changes(run, "ApiStages", stage)].concat();
+    if run.updated("UsagePlanName") {
+        patches.push(assignment("name", run.get("UsagePlanName")));
+    }
     for own in run.added("ApiStages") {
         for (method, limits) in entries(&own["Throttle"]) {
             let path = format!("apiStages/{}/throttle/{method}", stage(own));

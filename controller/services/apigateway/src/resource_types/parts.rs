@@ -5,13 +5,13 @@ use serde_json::{Value, json};
 
 use super::{
     assignment, changes, create, delete, delete_http, list_changes, lower, lowered, operation, put_http, request,
-    resets,
 };
 
 pub(crate) const TYPES: &[ResourceType] = &[
     ResourceType::new("AWS::ApiGatewayV2::Authorizer", put_http_authorizer, |run| {
         delete_http(run, "Authorizer", "AuthorizerId")
-    }),
+    })
+    .defaults(http_authorizer_defaults),
     ResourceType::new("AWS::ApiGateway::Authorizer", put_authorizer, |run| delete(run, "Authorizer", "authorizerId")),
     ResourceType::new("AWS::ApiGateway::Model", put_model, |run| delete(run, "Model", "modelName"))
         .named("Name", 64)
@@ -36,7 +36,7 @@ pub(crate) const TYPES: &[ResourceType] = &[
 ];
 
 /// Patches a part of a REST API. `id` is the field for its physical id.
-fn patch(run: &Run<'_>, noun: &str, id: &str, patches: &[Value]) -> Step {
+pub(super) fn patch(run: &Run<'_>, noun: &str, id: &str, patches: &[Value]) -> Step {
     if patches.is_empty() {
         return Ok(());
     }
@@ -45,17 +45,20 @@ fn patch(run: &Run<'_>, noun: &str, id: &str, patches: &[Value]) -> Step {
 }
 
 /// Like [`changes`], for the parts whose fields can't be removed.
-fn replacements(run: &Run<'_>, properties: &str) -> Vec<Value> {
+pub(super) fn replacements(run: &Run<'_>, properties: &str) -> Vec<Value> {
     let updated = properties.split(' ').filter(|property| run.updated(property));
     updated.map(|property| operation("replace", &lower(property), run.get(property))).collect()
 }
 
+fn http_authorizer_defaults(_: &Run<'_>) -> Value {
+    json!({
+        "AuthorizerResultTtlInSeconds": 0, "EnableSimpleResponses": false, "AuthorizerCredentialsArn": "",
+        "AuthorizerPayloadFormatVersion": "", "AuthorizerUri": "", "IdentityValidationExpression": "",
+    })
+}
+
 fn put_http_authorizer(run: &Run<'_>) -> Step {
-    let defaults =
-        json!({ "AuthorizerResultTtlInSeconds": 0, "EnableSimpleResponses": false, "AuthorizerCredentialsArn": "" });
-    let mut fixed = resets(run, &defaults);
-    fixed["IdentitySource"] = run.or("IdentitySource", json!([]));
-    put_http(run, "Authorizer", "AuthorizerId", "*", fixed)
+    put_http(run, "Authorizer", "AuthorizerId", "*", json!({ "IdentitySource": run.or("IdentitySource", json!([])) }))
 }
 
 fn put_authorizer(run: &Run<'_>) -> Step {

@@ -384,7 +384,7 @@ impl Invocation {
             let attributes: Value =
                 given.map(|(name, text)| (name, json!({ "DataType": "String", "StringValue": text }))).collect();
             let request =
-                json!({ "QueueName": queue, "MessageBody": self.dead_letter, "MessageAttributes": attributes });
+                json!({ "QueueUrl": queue, "MessageBody": self.dead_letter, "MessageAttributes": attributes });
             self.send_dead_letter(apply, request);
         }
         if self.ancestry.as_ref().is_none_or(|ancestry| !ancestry.has(FAILED, 1)) {

@@ -47,6 +47,9 @@ impl Timed for StackInstance {
             None => "CreateStack",
         };
         let mut request = json(&self.request);
+        if self.is_deleted {
+            request = json!({ "StackName": self.stack_name });
+        }
         // A failed creation leaves nothing behind, so the next operation can try again.
         request["OnFailure"] = (operation == "CreateStack").then_some("DELETE").into();
         Next::call(PACKAGE, operation, rows::set(request).into())

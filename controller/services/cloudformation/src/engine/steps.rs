@@ -409,7 +409,7 @@ impl Round<'_> {
                 Err(Stop::failed(Aws, format!("Received FAILURE signal with UniqueId {}", step.failure_signal)))
             }
             Some(kind) if matches!(purpose, Purpose::Delete | Purpose::Snapshot) => (kind.delete)(&run),
-            Some(kind) => (kind.put)(&run),
+            Some(kind) => kind.deploy(&run),
             None => Err(Stop::failed(Gap, "This release doesn't have the resource's type.")),
         };
         if resource.physical_id.is_empty()

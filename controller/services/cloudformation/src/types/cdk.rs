@@ -12,10 +12,15 @@ use super::own::put_row;
 const BATCH: usize = 100;
 
 pub(crate) const TYPES: &[ResourceType] = &[
-    ResourceType::new("Custom::VpcRestrictDefaultSG", restrict_default_group, |run| default_rules(run, "Authorize")),
-    ResourceType::new("Custom::LogRetention", put_log_retention, delete_log_retention).replaced_by("LogGroupName"),
-    ResourceType::new("Custom::S3AutoDeleteObjects", put_row, empty_bucket).replaced_by("BucketName"),
-    ResourceType::new("Custom::ECRAutoDeleteImages", put_row, empty_repository).replaced_by("RepositoryName"),
+    ResourceType::new("Custom::VpcRestrictDefaultSG", restrict_default_group, |run| default_rules(run, "Authorize"))
+        .modifier(),
+    ResourceType::new("Custom::LogRetention", put_log_retention, delete_log_retention)
+        .modifier()
+        .replaced_by("LogGroupName"),
+    ResourceType::new("Custom::S3AutoDeleteObjects", put_row, empty_bucket).modifier().replaced_by("BucketName"),
+    ResourceType::new("Custom::ECRAutoDeleteImages", put_row, empty_repository)
+        .modifier()
+        .replaced_by("RepositoryName"),
 ];
 
 /// Revokes or authorizes the two rules of a VPC's default security group.

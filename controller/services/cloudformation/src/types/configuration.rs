@@ -7,26 +7,31 @@ use serde_json::{Value, json};
 
 use crate::deferred::defer;
 
-pub(crate) const TYPES: &[ResourceType] = &[
+pub(crate) const TYPES: &[ResourceType] = &super::EXCEPTIONS.with_types([
     ResourceType::new("AWS::SSM::Parameter", put_parameter, |run| {
         run.remove("ssm:DeleteParameter", json!({ "Name": run.id() }))
     })
+    .defaults(|_| json!({ "AllowedPattern": "", "Description": "" }))
     .named("Name", 128)
     .read(|run| {
         run.query.state.parameter(run.query.scope, &run.id()).ok_or_else(|| run.missing())?;
         Ok(json!({ "Arn": drydock_model::requests::parameters::arn(run.query.scope, &run.id()) }))
     }),
-    ResourceType::new("AWS::SecretsManager::Secret", put_secret, delete_secret).named("Name", 128),
+    ResourceType::new("AWS::SecretsManager::Secret", put_secret, delete_secret)
+        .defaults(|_| json!({ "Description": "", "KmsKeyId": "", "Type": "" }))
+        .named("Name", 128),
     ResourceType::new("AWS::SecretsManager::ResourcePolicy", put_secret_policy, |run| {
         run.remove("secretsmanager:DeleteResourcePolicy", json!({ "SecretId": run.id() }))
     })
+    .modifier()
     .recorded(),
     ResourceType::new("AWS::SecretsManager::RotationSchedule", put_rotation, |run| {
         run.remove("secretsmanager:CancelRotateSecret", json!({ "SecretId": run.id() }))
     })
+    .modifier()
     .recorded(),
-    ResourceType::new("AWS::SecretsManager::SecretTargetAttachment", put_attachment, |_| Ok(())),
-];
+    ResourceType::new("AWS::SecretsManager::SecretTargetAttachment", put_attachment, |_| Ok(())).modifier(),
+]);
 
 fn put_parameter(run: &Run<'_>) -> Step {
     const FIELDS: &str = "AllowedPattern DataType Description Policies Tier Type Value";

@@ -10,10 +10,21 @@ use super::ecs::{STABLE_MAX_MS, as_json, call, call_for, given_up, is_gone, read
 const SETTINGS: &str = "CapacityProviderArns Critical DaemonTaskDefinitionArn DeploymentConfiguration EnableECSManagedTags \
     EnableExecuteCommand PropagateTags";
 
-pub(crate) const TYPES: &[ResourceType] = &[
-    ResourceType::new("AWS::ECS::DaemonTaskDefinition", put_definition, delete_definition).read(read_definition),
+pub(crate) const TYPES: &[ResourceType] = &super::EXCEPTIONS.with_types([
+    ResourceType::new("AWS::ECS::DaemonTaskDefinition", put_definition, delete_definition)
+        .independent(&[
+            "Command",
+            "Environment",
+            "ExecutionRoleArn",
+            "Family",
+            "Image",
+            "Options",
+            "Secrets",
+            "TaskRoleArn",
+        ])
+        .read(read_definition),
     ResourceType::new("AWS::ECS::Daemon", put_daemon, delete_daemon).named("DaemonName", 255).read(read_daemon),
-];
+]);
 
 fn put_definition(run: &Run<'_>) -> Step {
     if !run.is_new() {
@@ -53,11 +64,8 @@ fn put_daemon(run: &Run<'_>) -> Step {
     if !run.changed(SETTINGS) {
         return Ok(());
     }
-    let defaults = json!({
-        "DaemonArn": run.id(), "Critical": true, "DeploymentConfiguration": {}, "EnableECSManagedTags": false,
-        "EnableExecuteCommand": false, "PropagateTags": "NONE",
-    });
-    call(run, "UpdateDaemon", &run.request(SETTINGS, defaults))?;
+    // UpdateDaemon itself gives the absent settings their defaults.
+    call(run, "UpdateDaemon", &run.request(SETTINGS, json!({ "DaemonArn": run.id() })))?;
     await_deployment(run)
 }
 

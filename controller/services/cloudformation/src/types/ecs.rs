@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use drydock_kit::Origin::{self, Aws, Gap};
 use drydock_kit::resources::Failure;
-use drydock_kit::resources::{Purpose, ResourceType, Run, Step, Stop, Wave, camel, items, text};
-use drydock_kit::table::rows::set;
+use drydock_kit::resources::{Purpose, ResourceType, Run, Step, Stop, Wave, camel, capitalized, items, text};
 use drydock_kit::{Millis, Registry};
 use drydock_model::arn::short_name;
 use drydock_model::reasons::{ServiceEvent, StopReason};
+use drydock_model::requests::{capacity_providers, daemon, services};
 use drydock_model::status::ServiceDeploymentStatus;
 use drydock_proto::{Operation, ecs};
 use drydock_state::row::{MonitorStatus, RolloutState, ServiceRow};
@@ -24,17 +24,38 @@ const SERVICE_FIELDS: &str = "AvailabilityZoneRebalancing CapacityProviderStrate
     PlacementStrategies PlatformVersion PropagateTags ServiceConnectConfiguration ServiceRegistries TaskDefinition VolumeConfigurations \
     VpcLatticeConfigurations";
 
-pub(crate) const TYPES: &[ResourceType] = &[
-    ResourceType::new("AWS::ECS::Cluster", put_cluster, delete_cluster).named("ClusterName", 255).read(read_cluster),
+pub(crate) const TYPES: &[ResourceType] = &super::EXCEPTIONS.with_types([
+    ResourceType::new("AWS::ECS::Cluster", put_cluster, delete_cluster)
+        .defaults(cluster_defaults)
+        .named("ClusterName", 255)
+        .read(read_cluster),
     ResourceType::new("AWS::ECS::ClusterCapacityProviderAssociations", put_associations, |run| {
         clear_providers(run, &run.id())
-    }),
-    ResourceType::new("AWS::ECS::CapacityProvider", put_provider, delete_provider).named("Name", 255),
+    })
+    .modifier()
+    .independent(&["Cluster"]),
+    ResourceType::new("AWS::ECS::CapacityProvider", put_provider, delete_provider)
+        .independent(&["InfrastructureRoleArn", "SecurityGroups", "Subnets"])
+        .defaults(provider_defaults)
+        .named("Name", 255),
     ResourceType::new("AWS::ECS::TaskDefinition", put_definition, |run| {
         remove(run, "DeregisterTaskDefinition", json!({ "taskDefinition": run.id() }))
     })
+    .independent(&[
+        "Command",
+        "DockerLabels",
+        "Environment",
+        "ExecutionRoleArn",
+        "Family",
+        "Image",
+        "Options",
+        "Secrets",
+        "TaskRoleArn",
+    ])
     .read(read_definition),
     ResourceType::new("AWS::ECS::Service", put_service, delete_service)
+        .independent(&["Cluster", "Options", "SecurityGroups", "ServiceName", "Subnets"])
+        .defaults(service_defaults)
         .named("ServiceName", 255)
         .replaced_by("LaunchType")
         .read(read_service)
@@ -45,9 +66,11 @@ pub(crate) const TYPES: &[ResourceType] = &[
             "DeleteTaskSet",
             camel(&run.request("Cluster Service", json!({ "TaskSet": run.attribute("Id"), "Force": true }))),
         )
-    }),
-    ResourceType::new("AWS::ECS::PrimaryTaskSet", put_primary, |_| Ok(())),
-];
+    })
+    .independent(&["Cluster", "SecurityGroups", "Subnets"])
+    .defaults(|_| json!({ "Scale": { "Unit": "PERCENT", "Value": 0 } })),
+    ResourceType::new("AWS::ECS::PrimaryTaskSet", put_primary, |_| Ok(())).independent(&["Cluster"]),
+]);
 
 pub(super) fn call(run: &Run<'_>, operation: &str, request: &Value) -> Step<Value> {
     let mut request = camel(request);
@@ -119,6 +142,16 @@ pub(super) fn as_json(message: impl serde::Serialize) -> Value {
     serde_json::to_value(message).unwrap_or_default()
 }
 
+fn cluster_defaults(run: &Run<'_>) -> Value {
+    let root =
+        format!("arn:{}:iam::{}:root", drydock_model::arn::partition(&run.query.scope.region), run.query.scope.account);
+    let insights = run.query.account_setting(&root, ecs::SettingName::ContainerInsights);
+    json!({
+        "ClusterSettings": [{ "Name": "containerInsights", "Value": insights.value }], "Configuration": {},
+        "ServiceConnectDefaults": { "Namespace": "" },
+    })
+}
+
 fn put_cluster(run: &Run<'_>) -> Step {
     let cluster = json!({ "Cluster": run.name });
     if run.is_new() {
@@ -170,6 +203,19 @@ fn put_associations(run: &Run<'_>) -> Step {
     Ok(())
 }
 
+fn provider_defaults(_: &Run<'_>) -> Value {
+    let of_group = capacity_providers::defaults(&ecs::AutoScalingGroupProvider::default());
+    json!({
+        "AutoScalingGroupProvider": capitalized(&as_json(of_group)),
+        "ManagedInstancesProvider": {
+            "AutoRepairConfiguration": {}, "InfrastructureOptimization": {}, "PropagateTags": "NONE",
+            "InstanceLaunchTemplate": {
+                "InstanceRequirements": { "VCpuCount": { "Min": 0 }, "MemoryMiB": { "Min": 0 } }, "Monitoring": "BASIC",
+            },
+        },
+    })
+}
+
 fn put_provider(run: &Run<'_>) -> Step {
     // ECS reserves these prefixes, which a stack's name often has.
     let is_reserved = !run.has("Name")
@@ -199,22 +245,8 @@ fn put_provider(run: &Run<'_>) -> Step {
             ));
         }
     }
-    if let Some(provider) = request.get_mut("ManagedInstancesProvider") {
-        restore_provider_defaults(&run.before["ManagedInstancesProvider"], provider);
-    }
     call(run, "UpdateCapacityProvider", &request)?;
     retag(run, &run.arn("ecs", &format!("capacity-provider/{name}")).into())
-}
-
-fn restore_provider_defaults(before: &Value, provider: &mut Value) {
-    let defaults = json!({ "AutoRepairConfiguration": {}, "InfrastructureOptimization": {}, "PropagateTags": "NONE" });
-    reset_dropped(defaults, before, provider);
-    if let Some(template) = provider.get_mut("InstanceLaunchTemplate") {
-        let defaults = json!({
-            "InstanceRequirements": { "VCpuCount": { "Min": 0 }, "MemoryMiB": { "Min": 0 } }, "Monitoring": "BASIC",
-        });
-        reset_dropped(defaults, &before["InstanceLaunchTemplate"], template);
-    }
 }
 
 fn delete_provider(run: &Run<'_>) -> Step {
@@ -255,6 +287,30 @@ pub(super) fn service<'a>(run: &Run<'a>) -> Step<&'a Arc<ServiceRow>> {
     if as_json(run.query.render_service(row).status) == "INACTIVE" { Err(run.missing()) } else { Ok(row) }
 }
 
+/// AWS keeps a dropped `DesiredCount` and `AvailabilityZoneRebalancing`.
+fn service_defaults(run: &Run<'_>) -> Value {
+    let (maximum, minimum) = match run.properties["SchedulingStrategy"].as_str() {
+        Some("DAEMON") => (daemon::MAXIMUM_PERCENT, daemon::MINIMUM_HEALTHY_PERCENT),
+        _ => (services::MAXIMUM_PERCENT, services::MINIMUM_HEALTHY_PERCENT),
+    };
+    // A service that leaves Fargate can't have a platform version.
+    let is_on_fargate = run.properties["LaunchType"] == "FARGATE"
+        || items(&run.properties["CapacityProviderStrategy"])
+            .iter()
+            .any(|item| matches!(item["CapacityProvider"].as_str(), Some("FARGATE" | "FARGATE_SPOT")));
+    json!({
+        "DeploymentConfiguration": {
+            "Alarms": { "AlarmNames": [], "Enable": false, "Rollback": false },
+            "DeploymentCircuitBreaker": { "Enable": false, "Rollback": false },
+            "LifecycleHooks": [], "MaximumPercent": maximum, "MinimumHealthyPercent": minimum, "Strategy": "ROLLING",
+        },
+        "DeploymentController": { "Type": "ECS" }, "EnableECSManagedTags": false, "EnableExecuteCommand": false,
+        "GatewayConnectors": [], "HealthCheckGracePeriodSeconds": 0, "LoadBalancers": [], "PlacementConstraints": [],
+        "PlacementStrategies": [], "PlatformVersion": is_on_fargate.then_some("LATEST"), "PropagateTags": "NONE",
+        "ServiceConnectConfiguration": { "Enabled": false }, "ServiceRegistries": [], "VolumeConfigurations": [],
+    })
+}
+
 fn put_service(run: &Run<'_>) -> Step {
     let has_no_count =
         run.get("SchedulingStrategy") == "DAEMON" || run.properties["DeploymentController"]["Type"] == "EXTERNAL";
@@ -274,7 +330,6 @@ fn put_service(run: &Run<'_>) -> Step {
         return await_service(run);
     }
     let mut request = run.changes(SERVICE_FIELDS, run.request("Cluster DesiredCount", json!({ "Service": run.name })));
-    restore_defaults(run, &mut request);
     if run.changed("CapacityProviderStrategy")
         || (run.changed("ForceNewDeployment") && force["EnableForceNewDeployment"] == true)
     {
@@ -285,41 +340,6 @@ fn put_service(run: &Run<'_>) -> Step {
     }
     retag(run, &run.id().into())?;
     await_service(run)
-}
-
-/// An update keeps the settings that it leaves out, so `request` must reset those that the template had `before` and has dropped.
-pub(super) fn reset_dropped(defaults: Value, before: &Value, request: &mut Value) {
-    let Some(settings) = request.as_object_mut() else { return };
-    for (name, default) in set(defaults) {
-        if !before[&name].is_null() {
-            settings.entry(name).or_insert(default);
-        }
-    }
-}
-
-/// UpdateService keeps the settings that a request leaves out, so the request must reset those that the template has dropped.
-fn restore_defaults(run: &Run<'_>, request: &mut Value) {
-    let (maximum, minimum) = if run.get("SchedulingStrategy") == "DAEMON" { (100, 0) } else { (200, 100) };
-    let defaults = json!({
-        "EnableECSManagedTags": false, "EnableExecuteCommand": false, "HealthCheckGracePeriodSeconds": 0, "LoadBalancers": [],
-        "PlacementConstraints": [], "PlacementStrategies": [], "PropagateTags": "NONE", "ServiceConnectConfiguration": { "Enabled": false },
-        "ServiceRegistries": [], "VolumeConfigurations": [], "GatewayConnectors": [], "DeploymentController": { "Type": "ECS" },
-    });
-    let deployments = json!({
-        "Alarms": { "AlarmNames": [], "Enable": false, "Rollback": false }, "DeploymentCircuitBreaker": { "Enable": false, "Rollback": false },
-        "LifecycleHooks": [], "MaximumPercent": maximum, "MinimumHealthyPercent": minimum, "Strategy": "ROLLING",
-    });
-    let dropped = |defaults: Value, before: &Value, after: &Value| -> Vec<(String, Value)> {
-        set(defaults).into_iter().filter(|(name, _)| !before[name].is_null() && after[name].is_null()).collect()
-    };
-    for (name, default) in dropped(defaults, run.before, run.properties) {
-        request[name] = default;
-    }
-    for (name, default) in
-        dropped(deployments, &run.before["DeploymentConfiguration"], run.get("DeploymentConfiguration"))
-    {
-        request["DeploymentConfiguration"][name] = default;
-    }
 }
 
 /// The newest reason for which a service's tasks don't run.

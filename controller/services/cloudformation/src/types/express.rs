@@ -1,22 +1,53 @@
 //! `AWS::ECS::ExpressGatewayService`.
 
-use drydock_kit::resources::{ResourceType, Run, Step, Wave, text};
+use drydock_kit::resources::ingress::{
+    DEFAULT_CPU, DEFAULT_HEALTH_CHECK_PATH, DEFAULT_MEMORY, DEFAULT_PORT, DEFAULT_SCALING,
+};
+use drydock_kit::resources::{ResourceType, Run, Step, Wave, capitalized, text};
 use drydock_model::task_size::{parse_cpu, parse_memory};
 use drydock_proto::ecs;
 use serde_json::{Value, json};
 
-use super::ecs::{
-    STABLE_MAX_MS, as_json, await_service, call, call_for, is_gone, read, remove, reset_dropped, retag, service, tags,
-};
+use super::ecs::{STABLE_MAX_MS, as_json, await_service, call, call_for, is_gone, read, remove, retag, service, tags};
 
 /// The properties that an update can change.
 const SETTINGS: &str = "Cpu ExecutionRoleArn HealthCheckPath Memory NetworkConfiguration PrimaryContainer ScalingTarget \
     TaskDefinitionArn TaskRoleArn";
 
 pub(crate) const TYPES: &[ResourceType] = &[ResourceType::new("AWS::ECS::ExpressGatewayService", put, delete)
+    .independent(&[
+        "Cluster",
+        "Command",
+        "Environment",
+        "ExecutionRoleArn",
+        "Image",
+        "InfrastructureRoleArn",
+        "Secrets",
+        "SecurityGroups",
+        "ServiceName",
+        "Subnets",
+        "TaskRoleArn",
+    ])
+    .defaults(defaults)
     .named("ServiceName", 255)
     .read(read_properties)
     .wave(Wave::Tasks)];
+
+fn defaults(run: &Run<'_>) -> Value {
+    let mut defaults = json!({
+        "HealthCheckPath": DEFAULT_HEALTH_CHECK_PATH, "NetworkConfiguration": {},
+        "ScalingTarget": capitalized(&as_json(DEFAULT_SCALING)),
+    });
+    // ECS refuses these settings together with the user's own task definition.
+    if run.properties["TaskDefinitionArn"].is_null() {
+        defaults["Cpu"] = DEFAULT_CPU.into();
+        defaults["Memory"] = DEFAULT_MEMORY.into();
+    }
+    if run.properties["PrimaryContainer"].is_object() {
+        defaults["PrimaryContainer"] = json!({ "ContainerPort": DEFAULT_PORT });
+    }
+    defaults
+}
 
 fn put(run: &Run<'_>) -> Step {
     if run.is_new() {
@@ -29,31 +60,11 @@ fn put(run: &Run<'_>) -> Step {
         return await_service(run);
     }
     if run.changed(SETTINGS) {
-        let mut request = run.request(SETTINGS, json!({ "ServiceArn": run.id() }));
-        restore_defaults(run, &mut request);
+        let request = run.request(SETTINGS, json!({ "ServiceArn": run.id() }));
         call(run, "UpdateExpressGatewayService", &request)?;
     }
     retag(run, &run.id().into())?;
     await_service(run)
-}
-
-fn restore_defaults(run: &Run<'_>, request: &mut Value) {
-    let before = run.before;
-    reset_dropped(
-        json!({ "HealthCheckPath": "/ping", "NetworkConfiguration": {}, "ScalingTarget": {} }),
-        before,
-        request,
-    );
-    if !run.has("TaskDefinitionArn") {
-        reset_dropped(json!({ "Cpu": "256", "Memory": "512", "TaskRoleArn": "" }), before, request);
-    }
-    if let Some(container) = request.get_mut("PrimaryContainer") {
-        reset_dropped(json!({ "ContainerPort": 80 }), &before["PrimaryContainer"], container);
-    }
-    if let Some(target) = request.get_mut("ScalingTarget") {
-        let defaults = json!({ "MinTaskCount": 1, "MaxTaskCount": 20, "AutoScalingMetric": "AVERAGE_CPU", "AutoScalingTargetValue": 60 });
-        reset_dropped(defaults, &before["ScalingTarget"], target);
-    }
 }
 
 fn delete(run: &Run<'_>) -> Step {

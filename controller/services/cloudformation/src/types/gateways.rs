@@ -1,24 +1,39 @@
 //! `AWS::ECS::Gateway` and `AWS::ECS::GatewayClusterAssociations`.
 
+use drydock_kit::resources::ingress::{DEFAULT_BALANCERS_MAX, DEFAULT_DESYNC};
 use drydock_kit::resources::{ResourceType, Run, Step, items, text};
 use drydock_proto::ecs;
+use drydock_proto::json::WireEnum as _;
 use drydock_state::row::ServiceRow;
 use serde_json::{Value, json};
 
-use super::ecs::{STABLE_MAX_MS, as_json, call, call_for, given_up, is_gone, read, remove, reset_dropped, retag, tags};
+use super::ecs::{STABLE_MAX_MS, as_json, call, call_for, given_up, is_gone, read, remove, retag, tags};
 
 /// The properties of a gateway that an update can change.
 const SETTINGS: &str = "Configuration DeletionProtection InfrastructureRoleArn PropagateTags";
 
-pub(crate) const TYPES: &[ResourceType] = &[
+pub(crate) const TYPES: &[ResourceType] = &super::EXCEPTIONS.with_types([
     ResourceType::new("AWS::ECS::Gateway", put_gateway, |run| {
         remove(run, "DeleteGateway", json!({ "gateway": run.id() }))
     })
+    .independent(&["InfrastructureRoleArn", "Subnets"])
+    .defaults(gateway_defaults)
     .named("GatewayName", 255)
     .read(read_gateway),
     ResourceType::new("AWS::ECS::GatewayClusterAssociations", put_association, delete_association)
+        .modifier()
+        .independent(&["Cluster"])
         .read(read_association),
-];
+]);
+
+fn gateway_defaults(_: &Run<'_>) -> Value {
+    let balancers = json!({
+        "AccessLogs": {}, "HttpDesync": ecs::GatewayAlbDesyncMitigationMode::spelling(DEFAULT_DESYNC.into()),
+        "MaxAlbCount": DEFAULT_BALANCERS_MAX, "NetworkConfiguration": { "InboundSecurityGroup": "" },
+        "TestTrafficRules": {}, "WebACLArn": "",
+    });
+    json!({ "Configuration": { "HostSharedAlb": balancers }, "DeletionProtection": true, "PropagateTags": "GATEWAY" })
+}
 
 fn put_gateway(run: &Run<'_>) -> Step {
     if run.is_new() {
@@ -28,9 +43,7 @@ fn put_gateway(run: &Run<'_>) -> Step {
         return Ok(());
     }
     if run.changed(SETTINGS) {
-        let mut request = run
-            .request(SETTINGS, json!({ "Gateway": run.id(), "DeletionProtection": true, "PropagateTags": "GATEWAY" }));
-        restore_defaults(&run.before["Configuration"]["HostSharedAlb"], &mut request["Configuration"]["HostSharedAlb"]);
+        let request = run.request(SETTINGS, json!({ "Gateway": run.id() }));
         call(run, "UpdateGateway", &request)?;
         let gateway = describe(run)?;
         if gateway.status() == ecs::GatewayStatus::UpdateFailed {
@@ -43,15 +56,6 @@ fn put_gateway(run: &Run<'_>) -> Step {
         )?;
     }
     retag(run, &run.id().into())
-}
-
-fn restore_defaults(before: &Value, after: &mut Value) {
-    let defaults = json!({ "AccessLogs": {}, "HttpDesync": "defensive", "MaxAlbCount": 10, "TestTrafficRules": {}, "WebACLArn": "" });
-    reset_dropped(defaults, before, after);
-    let group = "/NetworkConfiguration/InboundSecurityGroup";
-    if after.pointer(group).is_none() && before.pointer(group).is_some() {
-        after["NetworkConfiguration"] = json!({ "InboundSecurityGroup": "" });
-    }
 }
 
 fn describe(run: &Run<'_>) -> Step<ecs::Gateway> {

@@ -5,7 +5,7 @@ use drydock_kit::SCHEMA_KEPT_DATA;
 use drydock_kit::resources::{ResourceType, Run, Step, Stop, text};
 use serde_json::{Value, json};
 
-pub(crate) const TYPES: &[ResourceType] = &[
+pub(crate) const TYPES: &[ResourceType] = &super::EXCEPTIONS.with_types([
     ResourceType::new("AWS::Logs::LogGroup", put_log_group, |run| {
         run.remove("logs:DeleteLogGroup", json!({ "logGroupName": run.name }))
     })
@@ -13,7 +13,7 @@ pub(crate) const TYPES: &[ResourceType] = &[
     .read(read_log_group),
     ResourceType::new("AWS::Logs::LogStream", put_log_stream, |run| run.remove("logs:DeleteLogStream", stream(run)))
         .named("LogStreamName", 512),
-];
+]);
 
 /// Sets or removes the retention of a log group.
 pub(super) fn put_retention(run: &Run<'_>, group: &str) -> Step {

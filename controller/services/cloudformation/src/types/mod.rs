@@ -11,8 +11,16 @@ pub(crate) mod logs;
 pub(crate) mod own;
 
 use drydock_kit::Registry;
-use drydock_kit::resources::ResourceType;
+use drydock_kit::resources::{Exceptions, ResourceType};
 use serde_json::Value;
+
+const EXCEPTIONS: Exceptions = Exceptions {
+    missing: "ClusterNotFoundException DaemonNotFoundException GatewayNotFoundException ParameterNotFound \
+        ResourceNotFoundException ServiceNotFoundException TaskSetNotFoundException",
+    in_use: "ClusterContainsCapacityProviderException ClusterContainsContainerInstancesException \
+        ClusterContainsServicesException ClusterContainsTasksException ResourceInUseException",
+    existing: "ResourceAlreadyExistsException",
+};
 
 pub(crate) const NESTED_STACK: &str = "AWS::CloudFormation::Stack";
 /// The properties within which a resource's name is unique.

@@ -9,7 +9,7 @@ use crate::proto::state::Stack;
 use crate::store::{CLEANING, CLEANING_REVERTED, DELETED, REVERTING};
 
 pub(crate) const TYPES: &[ResourceType] = &[
-    ResourceType::new("AWS::CloudFormation::Stack", put_stack, delete_stack),
+    ResourceType::new("AWS::CloudFormation::Stack", put_stack, delete_stack).modifier(),
     ResourceType::new("AWS::CloudFormation::WaitConditionHandle", put_row, |_| Ok(()))
         .note("The handle isn't a URL in Drydock. Signal the wait condition with SignalResource."),
     ResourceType::new("AWS::CloudFormation::WaitCondition", put_wait_condition, |_| Ok(())),

@@ -95,7 +95,12 @@ pub(super) fn update_service(job: &Job<'_>) -> Progress<Success> {
         container["image"] = image.image_uri.into();
     }
     let arn = register(job, definition)?;
-    job.call_encoded("ecs", "UpdateService", &json!({ "cluster": cluster, "service": name, "taskDefinition": arn }))?;
+    job.call_typed(&ecs::UpdateServiceRequest {
+        cluster: Some(cluster.to_owned()),
+        service: Some(name.to_owned()),
+        task_definition: Some(arn.clone()),
+        ..Default::default()
+    })?;
     job.identify(&arn)?;
     let service_arn = job.arn("ecs", &format!("service/{}/{}", short_name(cluster), short_name(name)));
     job.observe("ecs:DescribeServices", &service_arn, &|| await_rollout(&describe_service(job, cluster, name)?, &arn))?;

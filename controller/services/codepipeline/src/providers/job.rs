@@ -104,6 +104,14 @@ impl<'a> Job<'a> {
         })
     }
 
+    /// Calls a write with generated types as the action's role.
+    pub(super) fn call_typed(&self, request: &(impl drydock_proto::Operation + serde::Serialize)) -> Progress {
+        self.step(&|| {
+            Ok(Step { next: drydock_kit::call(request), role: Some(self.role().to_owned()), permission: None })
+        })
+        .map(drop)
+    }
+
     /// Like [`Self::call_encoded`], for a service beside ECS.
     pub(super) fn call(&self, service: &str, operation: &str, request: &Value) -> Progress<Value> {
         let response = self.call_encoded(service, operation, request)?;

@@ -96,14 +96,18 @@ fn complete_health_check(records: &Records<'_>, check: &mut Members) -> Result<(
         if !config.contains_key("IPAddress") && !config.contains_key("FullyQualifiedDomainName") {
             return Err(records.invalid(Aws, "IPAddress or FullyQualifiedDomainName is required."));
         }
-        let is_encrypted = kind.starts_with("HTTPS");
-        let port = if is_encrypted { 443 } else { 80 };
-        let defaults = json!({ "Port": port, "RequestInterval": 30, "FailureThreshold": 3, "MeasureLatency": false, "EnableSNI": is_encrypted });
-        for (field, value) in set(defaults) {
+        for (field, value) in set(endpoint_check_defaults(&kind)) {
             config.entry(field).or_insert(value);
         }
     }
     Ok(())
+}
+
+/// The defaults of a health check whose type is TCP, HTTP or HTTPS.
+pub(crate) fn endpoint_check_defaults(kind: &str) -> Value {
+    let is_encrypted = kind.starts_with("HTTPS");
+    let port = if is_encrypted { 443 } else { 80 };
+    json!({ "Port": port, "RequestInterval": 30, "FailureThreshold": 3, "MeasureLatency": false, "EnableSNI": is_encrypted })
 }
 
 pub(super) fn update_health_check(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {

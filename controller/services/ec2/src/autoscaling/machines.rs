@@ -29,7 +29,7 @@ const CHECK_MS: Millis = 1_000;
 pub(crate) const TIMER: Timer = table::timer("autoscaling/group/", |row, query| {
     let records = records(query.state, query.scope, query.now, 0);
     match records.get(&row.key.name).is_some_and(|record| is_due(&records, &Group::read(record.members))) {
-        true => Next::call("machines", "ReportMachines", serde_json::json!({})),
+        true => drydock_kit::call(&ReportMachinesRequest::default()),
         false => Next::At(query.now + CHECK_MS),
     }
 });

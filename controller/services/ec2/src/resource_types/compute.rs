@@ -16,12 +16,15 @@ const GROUP_FIELDS: &str = "AvailabilityZones AvailabilityZoneDistribution Capac
     DesiredCapacityType HealthCheckGracePeriod HealthCheckType InstanceMaintenancePolicy LaunchConfigurationName LaunchTemplate MaxInstanceLifetime \
     MaxSize# MinSize# MixedInstancesPolicy NewInstancesProtectedFromScaleIn PlacementGroup ServiceLinkedRoleARN TerminationPolicies";
 
-pub(crate) const TYPES: &[ResourceType] = &[
+pub(crate) const TYPES: &[ResourceType] = &super::EXCEPTIONS.with_types([
     ResourceType::new("AWS::EC2::LaunchTemplate", put_template, |run| delete(run, "LaunchTemplate"))
+        .independent(&["SecurityGroups"])
         .named("LaunchTemplateName", 128),
     ResourceType::new("AWS::EC2::Instance", put_instance, |run| {
         run.remove("ec2:TerminateInstances", json!({ "InstanceIds": [run.id()] }))
     })
+    .independent(&["SecurityGroups"])
+    .defaults(|run| run.defaults_of("ec2:RunInstances", "", Value::Null))
     .replaced_by("BlockDeviceMappings IamInstanceProfile InstanceType SecurityGroupIds UserData")
     .read(read_instance)
     .recorded(),
@@ -33,8 +36,10 @@ pub(crate) const TYPES: &[ResourceType] = &[
     ResourceType::new("AWS::AutoScaling::LaunchConfiguration", put_configuration, |run| {
         run.remove("autoscaling:DeleteLaunchConfiguration", json!({ "LaunchConfigurationName": run.name }))
     })
+    .independent(&["SecurityGroups"])
     .named("LaunchConfigurationName", 255),
     ResourceType::new("AWS::AutoScaling::AutoScalingGroup", put_group, delete_group)
+        .defaults(group_defaults)
         .named("AutoScalingGroupName", 255)
         .read(read_group)
         .wave(Wave::Machines),
@@ -43,11 +48,13 @@ pub(crate) const TYPES: &[ResourceType] = &[
         |run| put_part(run, "PutLifecycleHook", "LifecycleHookName"),
         |run| delete_part(run, "DeleteLifecycleHook", "LifecycleHookName"),
     )
+    .defaults(hook_defaults)
     .named("LifecycleHookName", 255)
     .recorded(),
     ResourceType::new("AWS::AutoScaling::ScalingPolicy", put_policy, |run| {
         delete_part(run, "DeletePolicy", "PolicyName")
     })
+    .modifier()
     .recorded(),
     ResourceType::new(
         "AWS::AutoScaling::ScheduledAction",
@@ -59,7 +66,7 @@ pub(crate) const TYPES: &[ResourceType] = &[
         run.remove("autoscaling:DeleteWarmPool", run.request("AutoScalingGroupName", json!({ "ForceDelete": true })))
     })
     .recorded(),
-];
+]);
 
 /// The settings of ECS's agent in the resource's metadata.
 fn init_settings(run: &Run<'_>) -> Option<String> {
@@ -123,8 +130,7 @@ fn put_template(run: &Run<'_>) -> Step {
 fn put_instance(run: &Run<'_>) -> Step {
     create(run, "RunInstances", || launch_request(run), "/Instances/0/InstanceId")?;
     if run.changed("SourceDestCheck") {
-        let request =
-            json!({ "InstanceId": run.id(), "SourceDestCheck": { "Value": run.or("SourceDestCheck", true) } });
+        let request = json!({ "InstanceId": run.id(), "SourceDestCheck": { "Value": run.get("SourceDestCheck") } });
         run.call("ec2:ModifyInstanceAttribute", request)?;
     }
     Ok(())
@@ -181,6 +187,15 @@ fn read_group(run: &Run<'_>) -> Step<Value> {
         .collect())
 }
 
+fn group_defaults(run: &Run<'_>) -> Value {
+    let others = json!({
+        "CapacityRebalance": false, "DefaultInstanceWarmup": -1, "DesiredCapacityType": "units",
+        "InstanceMaintenancePolicy": { "MaxHealthyPercentage": -1, "MinHealthyPercentage": -1 },
+        "MaxInstanceLifetime": 0, "PlacementGroup": "",
+    });
+    run.defaults_of("autoscaling:CreateAutoScalingGroup", "Cooldown>DefaultCooldown", others)
+}
+
 fn put_group(run: &Run<'_>) -> Step {
     let group = json!({ "AutoScalingGroupName": run.name });
     let subnets = run
@@ -221,6 +236,7 @@ fn put_group(run: &Run<'_>) -> Step {
                 run.request("", json!({ "AutoScalingGroupName": name, field: all })),
             )?;
         }
+        update_hooks(run)?;
         let replaces = ["AutoScalingRollingUpdate", "AutoScalingReplacingUpdate"]
             .iter()
             .any(|name| run.policies["UpdatePolicy"].get(name).is_some());
@@ -229,7 +245,10 @@ fn put_group(run: &Run<'_>) -> Step {
         }
     }
     put_notifications(run)?;
-    for collection in run.added("MetricsCollection") {
+    if !run.removed("MetricsCollection").is_empty() {
+        run.call("autoscaling:DisableMetricsCollection", json!({ "AutoScalingGroupName": run.name }))?;
+    }
+    for collection in items(run.get("MetricsCollection")).iter().filter(|_| run.changed("MetricsCollection")) {
         let request = json!({ "AutoScalingGroupName": run.name, "Granularity": collection["Granularity"], "Metrics": collection["Metrics"] });
         run.call("autoscaling:EnableMetricsCollection", run.request("", request))?;
     }
@@ -239,6 +258,19 @@ fn put_group(run: &Run<'_>) -> Step {
     let ready = items(&found["Instances"]).iter().filter(|instance| instance["LifecycleState"] == "InService").count();
     let count = count.min(text(&found["DesiredCapacity"]).parse().unwrap_or(0));
     run.wait_until(ready.max(run.signals) >= count, timeout, "the group's instances")
+}
+
+fn update_hooks(run: &Run<'_>) -> Step {
+    const HOOKS: &str = "LifecycleHookSpecificationList";
+    for hook in run.removed(HOOKS) {
+        let request = json!({ "AutoScalingGroupName": run.name, "LifecycleHookName": hook["LifecycleHookName"] });
+        run.remove("autoscaling:DeleteLifecycleHook", request)?;
+    }
+    for mut hook in run.added(HOOKS).into_iter().cloned() {
+        hook["AutoScalingGroupName"] = run.name.into();
+        run.call("autoscaling:PutLifecycleHook", hook)?;
+    }
+    Ok(())
 }
 
 fn put_notifications(run: &Run<'_>) -> Step {
@@ -257,6 +289,13 @@ fn put_notifications(run: &Run<'_>) -> Step {
 fn delete_group(run: &Run<'_>) -> Step {
     run.remove("autoscaling:DeleteAutoScalingGroup", json!({ "AutoScalingGroupName": run.name, "ForceDelete": true }))?;
     run.wait_until(describe_group(run).is_err(), TERMINATION_MAX_MS, "the group's instances to terminate")
+}
+
+fn hook_defaults(run: &Run<'_>) -> Value {
+    let others = json!({
+        "NotificationMetadata": "", "NotificationTargetARN": "", "RoleARN": "",
+    });
+    run.defaults_of("autoscaling:PutLifecycleHook", "", others)
 }
 
 /// A part of a group, whose name is in the field `name`.

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::{create, delete};
 
-pub(crate) const TYPES: &[ResourceType] = &[
+pub(crate) const TYPES: &[ResourceType] = &super::EXCEPTIONS.with_types([
     ResourceType::new("AWS::EC2::PrefixList", put_prefix_list, |run| {
         run.remove("ec2:DeleteManagedPrefixList", json!({ "PrefixListId": run.id() }))
     })
@@ -13,33 +13,47 @@ pub(crate) const TYPES: &[ResourceType] = &[
     ResourceType::new("AWS::EC2::VPCPeeringConnection", put_peering, |run| delete(run, "VpcPeeringConnection"))
         .recorded(),
     ResourceType::new("AWS::EC2::TransitGateway", put_transit_gateway, |run| delete(run, "TransitGateway")).recorded(),
-    ResourceType::new("AWS::EC2::TransitGatewayAttachment", put_attachment, delete_attachment).recorded(),
-    ResourceType::new("AWS::EC2::TransitGatewayVpcAttachment", put_attachment, delete_attachment).recorded(),
+    ResourceType::new("AWS::EC2::TransitGatewayAttachment", put_attachment, delete_attachment)
+        .modifier()
+        .independent(&["Options"])
+        .defaults(|run| run.defaults_of("ec2:CreateTransitGatewayVpcAttachment", "", Value::Null))
+        .recorded(),
+    ResourceType::new("AWS::EC2::TransitGatewayVpcAttachment", put_attachment, delete_attachment)
+        .modifier()
+        .independent(&["Options"])
+        .defaults(|run| run.defaults_of("ec2:CreateTransitGatewayVpcAttachment", "", Value::Null))
+        .recorded(),
     ResourceType::new("AWS::EC2::NetworkInterface", put_interface, |run| delete(run, "NetworkInterface"))
+        .defaults(interface_defaults)
         .read(read_interface)
         .recorded(),
     ResourceType::new("AWS::EC2::NetworkInterfaceAttachment", attach_interface, |run| {
         run.remove("ec2:DetachNetworkInterface", json!({ "AttachmentId": run.id() }))
     })
+    .modifier()
     .recorded(),
     ResourceType::new("AWS::EC2::EIPAssociation", associate_address, |run| {
         run.remove("ec2:DisassociateAddress", json!({ "AssociationId": run.id() }))
     })
+    .modifier()
     .recorded(),
     ResourceType::new("AWS::EC2::VPCEndpointService", put_service, |run| {
         run.remove("ec2:DeleteVpcEndpointServiceConfigurations", json!({ "ServiceIds": [run.id()] }))
     })
+    .modifier()
+    .defaults(|run| run.defaults_of("ec2:CreateVpcEndpointServiceConfiguration", "", Value::Null))
     .recorded(),
     ResourceType::new("AWS::EC2::VPCEndpointServicePermissions", put_permissions, |run| {
         let request = run.request("ServiceId AllowedPrincipals>RemoveAllowedPrincipals", Value::Null);
         run.remove("ec2:ModifyVpcEndpointServicePermissions", request)
     })
+    .modifier()
     .recorded(),
     ResourceType::new("AWS::EC2::VPNGatewayRoutePropagation", put_propagation, |run| {
         propagate(run, "Disable", run.properties)
     })
     .recorded(),
-];
+]);
 
 /// Adds the fields `Add{list}` and `Remove{list}` for each of these properties, which are separated by spaces.
 fn with_list_changes(run: &Run<'_>, lists: &str, mut request: Value) -> Value {
@@ -105,6 +119,11 @@ fn put_attachment(run: &Run<'_>) -> Step {
 
 fn delete_attachment(run: &Run<'_>) -> Step {
     run.remove("ec2:DeleteTransitGatewayVpcAttachment", json!({ "TransitGatewayAttachmentId": run.id() }))
+}
+
+fn interface_defaults(run: &Run<'_>) -> Value {
+    let vpc = run.properties["SubnetId"].as_str().map(|subnet| run.query.state.vpc_of(subnet));
+    json!({ "GroupSet": vpc.map(|vpc| super::default_groups(run, &vpc)) })
 }
 
 fn put_interface(run: &Run<'_>) -> Step {

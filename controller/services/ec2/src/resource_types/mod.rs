@@ -5,8 +5,27 @@ pub(crate) mod connections;
 pub(crate) mod network;
 pub(crate) mod security;
 
-use drydock_kit::resources::{Run, Step};
+use drydock_kit::resources::{Exceptions, Run, Step};
 use serde_json::{Value, json};
+
+const EXCEPTIONS: Exceptions = Exceptions {
+    missing: "Gateway.NotAttached InvalidAddress.NotFound InvalidAllocationID.NotFound InvalidAssociationID.NotFound \
+        InvalidAttachmentID.NotFound InvalidDhcpOptionID.NotFound InvalidFlowLogId.NotFound \
+        InvalidGatewayID.NotFound InvalidGroup.NotFound InvalidInstanceID.NotFound \
+        InvalidInternetGatewayID.NotFound InvalidKeyPair.NotFound InvalidLaunchTemplateId.NotFound \
+        InvalidNatGatewayID.NotFound InvalidNetworkAclEntry.NotFound InvalidNetworkAclID.NotFound \
+        InvalidNetworkInterfaceID.NotFound InvalidPermission.NotFound InvalidPrefixListID.NotFound \
+        InvalidRoute.NotFound InvalidRouteTableID.NotFound InvalidSecurityGroupRuleId.NotFound \
+        InvalidSubnetCidrBlockAssociationID.NotFound InvalidSubnetID.NotFound \
+        InvalidTransitGatewayAttachmentID.NotFound InvalidTransitGatewayID.NotFound \
+        InvalidVpcCidrBlockAssociationID.NotFound InvalidVpcEndpointId.NotFound \
+        InvalidVpcEndpointServiceId.NotFound InvalidVpcID.NotFound InvalidVpcPeeringConnectionID.NotFound \
+        InvalidVpnGatewayAttachment.NotFound InvalidVpnGatewayID.NotFound \
+        InvalidLaunchTemplateName.NotFoundException NatGatewayNotFound \
+        InvalidPlacementGroup.Unknown",
+    in_use: "DependencyViolation InvalidIPAddress.InUse InvalidNetworkInterface.InUse ResourceInUseFault",
+    existing: "InvalidPermission.Duplicate",
+};
 
 /// Creates a resource if it is new, and brings its tags up to date. `id` points into the response, and ends with the attribute's name.
 ///
@@ -48,4 +67,9 @@ fn describe(run: &Run<'_>, noun: &str) -> Step<Value> {
 
 fn filters(all: &[(&str, &Value)]) -> Value {
     json!({ "Filters": all.iter().map(|(name, value)| json!({ "Name": name, "Values": [value] })).collect::<Value>() })
+}
+
+/// The default security group of a VPC, as a list.
+fn default_groups(run: &Run<'_>, vpc: &str) -> Value {
+    json!([run.query.state.default_group_of(vpc)])
 }

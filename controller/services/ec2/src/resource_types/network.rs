@@ -5,15 +5,18 @@ use serde_json::{Value, json};
 
 use super::{create, delete, describe, filters, retag};
 
+/// EC2 turns an endpoint's private DNS on by default, but CloudFormation doesn't.
+const HAS_PRIVATE_DNS: bool = false;
 const DESTINATIONS: &str = "RouteTableId DestinationCidrBlock DestinationIpv6CidrBlock DestinationPrefixListId";
 
-pub(crate) const TYPES: &[ResourceType] = &[
+pub(crate) const TYPES: &[ResourceType] = &super::EXCEPTIONS.with_types([
     ResourceType::new("AWS::EC2::VPC", put_vpc, |run| delete(run, "Vpc")).read(read_vpc),
-    ResourceType::new("AWS::EC2::VPCCidrBlock", |run| put_block(run, "Vpc"), |run| delete_block(run, "Vpc")),
+    ResourceType::new("AWS::EC2::VPCCidrBlock", |run| put_block(run, "Vpc"), |run| delete_block(run, "Vpc")).modifier(),
     ResourceType::new("AWS::EC2::Subnet", put_subnet, |run| delete(run, "Subnet"))
         .replaced_by("Ipv6CidrBlock")
         .read(read_subnet),
-    ResourceType::new("AWS::EC2::SubnetCidrBlock", |run| put_block(run, "Subnet"), |run| delete_block(run, "Subnet")),
+    ResourceType::new("AWS::EC2::SubnetCidrBlock", |run| put_block(run, "Subnet"), |run| delete_block(run, "Subnet"))
+        .modifier(),
     ResourceType::new(
         "AWS::EC2::InternetGateway",
         |run| put_plain(run, "InternetGateway"),
@@ -24,10 +27,12 @@ pub(crate) const TYPES: &[ResourceType] = &[
         "AWS::EC2::EgressOnlyInternetGateway",
         |run| put_plain(run, "EgressOnlyInternetGateway"),
         |run| delete(run, "EgressOnlyInternetGateway"),
-    ),
+    )
+    .modifier(),
     ResourceType::new("AWS::EC2::VPNGateway", |run| put_plain(run, "VpnGateway"), |run| delete(run, "VpnGateway"))
         .recorded(),
-    ResourceType::new("AWS::EC2::VPCGatewayAttachment", put_attachment, |run| attach(run, "Detach", run.properties)),
+    ResourceType::new("AWS::EC2::VPCGatewayAttachment", put_attachment, |run| attach(run, "Detach", run.properties))
+        .modifier(),
     ResourceType::new("AWS::EC2::NatGateway", |run| put_plain(run, "NatGateway"), |run| delete(run, "NatGateway")),
     ResourceType::new("AWS::EC2::EIP", put_address, |run| {
         if run.has("InstanceId") {
@@ -36,17 +41,23 @@ pub(crate) const TYPES: &[ResourceType] = &[
         run.remove("ec2:ReleaseAddress", json!({ "AllocationId": run.attribute("AllocationId") }))
     }),
     ResourceType::new("AWS::EC2::RouteTable", |run| put_plain(run, "RouteTable"), |run| delete(run, "RouteTable"))
+        .modifier()
         .read(|run| describe(run, "RouteTable")),
     ResourceType::new("AWS::EC2::Route", put_route, |run| {
         run.remove("ec2:DeleteRoute", run.request(DESTINATIONS, Value::Null))
     })
+    .modifier()
     .read(read_route),
     ResourceType::new("AWS::EC2::SubnetRouteTableAssociation", put_association, |run| {
         run.remove("ec2:DisassociateRouteTable", json!({ "AssociationId": run.id() }))
-    }),
+    })
+    .modifier(),
     ResourceType::new("AWS::EC2::VPCEndpoint", put_endpoint, |run| {
         run.remove("ec2:DeleteVpcEndpoints", json!({ "VpcEndpointIds": [run.id()] }))
     })
+    .modifier()
+    .independent(&["ServiceName"])
+    .defaults(endpoint_defaults)
     .read(read_endpoint),
     ResourceType::new("AWS::EC2::FlowLog", put_flow_log, |run| {
         run.remove("ec2:DeleteFlowLogs", json!({ "FlowLogIds": [run.id()] }))
@@ -56,8 +67,9 @@ pub(crate) const TYPES: &[ResourceType] = &[
     ResourceType::new("AWS::EC2::VPCDHCPOptionsAssociation", put_dhcp_association, |run| {
         run.remove("ec2:AssociateDhcpOptions", run.request("VpcId", json!({ "DhcpOptionsId": "default" })))
     })
+    .modifier()
     .recorded(),
-];
+]);
 
 /// A resource whose properties are the fields of `Create{noun}`.
 pub(super) fn put_plain(run: &Run<'_>, noun: &str) -> Step {
@@ -203,18 +215,23 @@ fn put_association(run: &Run<'_>) -> Step {
     Ok(())
 }
 
+fn endpoint_defaults(run: &Run<'_>) -> Value {
+    let vpc = run.properties["VpcId"].as_str().filter(|_| run.properties["VpcEndpointType"] == "Interface");
+    json!({ "PrivateDnsEnabled": HAS_PRIVATE_DNS, "SecurityGroupIds": vpc.map(|vpc| super::default_groups(run, vpc)) })
+}
+
 fn put_endpoint(run: &Run<'_>) -> Step {
     const SETTINGS: &str = "DnsOptions IpAddressType PolicyDocument$ PrivateDnsEnabled";
     let fields =
         format!("RouteTableIds SecurityGroupIds ServiceName ServiceRegion SubnetIds VpcEndpointType VpcId {SETTINGS}");
-    // EC2 turns private DNS on by default, but CloudFormation doesn't.
-    let defaults = json!({ "PrivateDnsEnabled": false });
-    create(run, "CreateVpcEndpoint", || run.request(&fields, defaults), "/VpcEndpoint/VpcEndpointId")?;
+    create(
+        run,
+        "CreateVpcEndpoint",
+        || run.request(&fields, json!({ "PrivateDnsEnabled": HAS_PRIVATE_DNS })),
+        "/VpcEndpoint/VpcEndpointId",
+    )?;
     if !run.is_new() {
         let mut request = run.changes(SETTINGS, json!({ "VpcEndpointId": run.id() }));
-        if run.changed("PrivateDnsEnabled") && !run.has("PrivateDnsEnabled") {
-            request["PrivateDnsEnabled"] = false.into();
-        }
         if run.changed("PolicyDocument") && !run.has("PolicyDocument") {
             request["ResetPolicy"] = true.into();
         }

@@ -18,10 +18,11 @@ const PEERS: [(&str, &str, &str); 7] = [
     ("DestinationPrefixListId", "PrefixListIds", "PrefixListId"),
 ];
 
-pub(crate) const TYPES: &[ResourceType] = &[
+pub(crate) const TYPES: &[ResourceType] = &super::EXCEPTIONS.with_types([
     ResourceType::new("AWS::EC2::SecurityGroup", put_group, |run| {
         run.remove("ec2:DeleteSecurityGroup", json!({ "GroupId": run.attribute("GroupId") }))
     })
+    .independent(&["GroupDescription"])
     .named("GroupName", 255)
     .read(read_group),
     ResourceType::new(
@@ -29,8 +30,10 @@ pub(crate) const TYPES: &[ResourceType] = &[
         |run| put_rule(run, "Ingress"),
         |run| delete_rule(run, "Ingress"),
     )
+    .modifier()
     .read(read_rule),
     ResourceType::new("AWS::EC2::SecurityGroupEgress", |run| put_rule(run, "Egress"), |run| delete_rule(run, "Egress"))
+        .modifier()
         .read(read_rule),
     ResourceType::new("AWS::EC2::NetworkAcl", |run| put_plain(run, "NetworkAcl"), |run| delete(run, "NetworkAcl")),
     ResourceType::new("AWS::EC2::NetworkAclEntry", put_entry, |run| {
@@ -38,13 +41,15 @@ pub(crate) const TYPES: &[ResourceType] = &[
             "ec2:DeleteNetworkAclEntry",
             run.request("Egress NetworkAclId RuleNumber", json!({ "Egress": false })),
         )
-    }),
+    })
+    .modifier(),
     ResourceType::new(
         "AWS::EC2::SubnetNetworkAclAssociation",
         |run| associate_acl(run, run.get("NetworkAclId")),
         dissociate_acl,
-    ),
-];
+    )
+    .modifier(),
+]);
 
 /// A rule of a template, as a request's `IpPermissions`.
 fn permissions(rule: &Value) -> Value {
@@ -130,7 +135,9 @@ fn put_rule(run: &Run<'_>, direction: &str) -> Step {
     }
     match run.call(&format!("ec2:AuthorizeSecurityGroup{direction}"), request) {
         // CloudFormation accepts a rule that the group already has, and leaves that rule to its owner.
-        Err(Stop::Failed(refusal)) if refusal.exception.contains("Duplicate") && !is_everywhere(run.properties) => {
+        Err(Stop::Failed(refusal))
+            if refusal.exception == "InvalidPermission.Duplicate" && !is_everywhere(run.properties) =>
+        {
             run.created(run.name, "Id")
         }
         response => run.created(response?["SecurityGroupRules"][0]["SecurityGroupRuleId"].clone(), "Id"),

@@ -11,12 +11,6 @@ use crate::calls::{CLOUDWATCH, CallError, ManagedTags, SCALING};
 use crate::proto::state::{ExpressSettings, IngressRoute, ServiceIngress};
 use crate::require;
 
-pub(super) const DEFAULT_SCALING: ExpressGatewayScalingTarget = ExpressGatewayScalingTarget {
-    min_task_count: Some(1),
-    max_task_count: Some(20),
-    auto_scaling_metric: Some(Metric::AverageCpu as i32),
-    auto_scaling_target_value: Some(60),
-};
 pub(super) const POLICY_TYPE: &str = "TargetTrackingScaling";
 /// The highest target for the requests of one task. A higher target is refused.
 const REQUESTS_MAX: i32 = 65_536;

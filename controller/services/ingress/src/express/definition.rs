@@ -1,6 +1,7 @@
 //! The task definitions of an Express service, and their log groups.
 
 use drydock_kit::Origin::Aws;
+use drydock_kit::resources::ingress::{DEFAULT_CPU, DEFAULT_MEMORY, DEFAULT_PORT};
 use drydock_kit::{Apply, AwsError, Outcome, Query};
 use drydock_proto::ecs::{self, CpuArchitecture, ExpressCpuArchitecture, TransportProtocol};
 use drydock_proto::logs;
@@ -13,7 +14,6 @@ use crate::proto::state::ExpressSettings;
 use crate::require;
 
 const MAIN: &str = "Main";
-const DEFAULT_PORT: i32 = 80;
 const GROUP_OPTION: &str = "awslogs-group";
 const PREFIX_OPTION: &str = "awslogs-stream-prefix";
 /// Task definitions that stay registered for a service. The next one deregisters the oldest.
@@ -175,8 +175,8 @@ fn first_registration() -> ecs::RegisterTaskDefinitionRequest {
             operating_system_family: Some(ecs::OsFamily::Linux.into()),
             cpu_architecture: None,
         }),
-        cpu: Some("256".to_owned()),
-        memory: Some("512".to_owned()),
+        cpu: Some(DEFAULT_CPU.to_owned()),
+        memory: Some(DEFAULT_MEMORY.to_owned()),
         container_definitions: vec![container],
         ..Default::default()
     }

@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use drydock_kit::Origin::{self, Aws};
 use drydock_kit::Premise;
+use drydock_kit::resources::ingress::{DEFAULT_HEALTH_CHECK_PATH, DEFAULT_SCALING};
 use drydock_kit::{Apply, AwsError, ExceptionName, Millis, Query, Scope, State};
 use drydock_model::arn::{EcsArn, Resource, check_scope};
 use drydock_model::requests::clusters::DEFAULT_CLUSTER;
@@ -24,7 +25,6 @@ use crate::calls::{ManagedTags, fault};
 use crate::proto::state::{ExpressSettings, ServiceIngress};
 use crate::{check_enums, check_infrastructure_role, network, require};
 
-const DEFAULT_HEALTH_CHECK_PATH: &str = "/ping";
 const GRACE_PERIOD_MS: Millis = 300_000;
 /// The wait with the canary's share of the traffic, and again with all traffic.
 const BAKE_MINUTES: i32 = 3;
@@ -83,7 +83,7 @@ pub(crate) fn create_express_gateway_service(
 }
 
 fn create(apply: &mut Apply<'_>, request: &ecs::CreateExpressGatewayServiceRequest) -> Result<Arc<ServiceRow>, Fail> {
-    let scaling = automation::merged_scaling(automation::DEFAULT_SCALING, request.scaling_target.as_ref())?;
+    let scaling = automation::merged_scaling(DEFAULT_SCALING, request.scaling_target.as_ref())?;
     let cluster = cluster_or_default(apply, request.cluster())?;
     let name = match request.service_name() {
         "" => generated_name(apply, request),
@@ -235,7 +235,7 @@ fn update(
     let task_definition =
         definition::resolve(apply, &owner, &mut settings, current.as_deref(), &TaskFields::from(request))?;
     if let Some(asked) = &request.scaling_target {
-        let scaling = automation::merged_scaling(settings.scaling.unwrap_or(automation::DEFAULT_SCALING), Some(asked))?;
+        let scaling = automation::merged_scaling(settings.scaling.unwrap_or(DEFAULT_SCALING), Some(asked))?;
         automation::set_scaling(apply, &ingress, &mut settings, scaling, None)?;
     }
     ingress.express = Some(settings);

@@ -1,13 +1,13 @@
 //! A gateway's `hostSharedAlb`: its defaults and its checks. Elastic Load Balancing checks the rest when it gets the settings.
 
 use drydock_kit::Origin::{Aws, Gap};
+use drydock_kit::resources::ingress::{DEFAULT_BALANCERS_MAX, DEFAULT_DESYNC};
 use drydock_kit::{AwsError, Scope, State};
 use drydock_proto::ecs::{self, GatewayAlbProtocol, HostSharedAlbConfiguration};
 
 use crate::security_groups::HTTPS_PORT;
 use crate::{network, require};
 
-const DEFAULT_BALANCERS_MAX: i32 = 10;
 /// Values of the test header, which is Elastic Load Balancing's limit for one condition.
 const HEADER_VALUES_MAX: usize = 3;
 const HEADER_NAME_BYTES_MAX: usize = 40;
@@ -29,7 +29,7 @@ pub(super) fn of_creation(
     options.protocol.get_or_insert(GatewayAlbProtocol::Https.into());
     options.scheme.get_or_insert(ecs::GatewayElbScheme::InternetFacing.into());
     options.max_alb_count.get_or_insert(DEFAULT_BALANCERS_MAX);
-    options.http_desync.get_or_insert(ecs::GatewayAlbDesyncMitigationMode::Defensive.into());
+    options.http_desync.get_or_insert(DEFAULT_DESYNC.into());
     let is_https = options.port() == HTTPS_PORT && options.protocol() == GatewayAlbProtocol::Https;
     require(is_https, Aws, "A gateway supports only the protocol HTTPS on port 443.")?;
     let placement = options.network_configuration.get_or_insert_default();

@@ -5,7 +5,7 @@ use prost::Message as _;
 use serde::de::DeserializeSeed as _;
 use serde_json::Value;
 
-use super::{Failure, Purpose, Run, Step, Stop};
+use super::{Exceptions, Failure, Purpose, Run, Step, Stop, audit};
 use crate::Origin::Gap;
 use crate::proto::recorded::{Answer, ReadResourceRequest};
 use crate::table::Records;
@@ -15,8 +15,6 @@ use crate::{AwsError, Millis, Origin, Query, Registry, Scope, State, refused};
 const IN_USE_MAX_MS: Millis = 600_000;
 /// The first pause between two attempts. Later pauses are a quarter of the time so far.
 const IN_USE_RETRY_MS: Millis = 500;
-/// Parts of the exceptions that mean that a resource is in use.
-const IN_USE: [&str; 4] = ["ClusterContains", "DependencyViolation", "InUse", "InvalidDB"];
 
 /// The encoded response to an operation, as AWS's JSON.
 #[must_use]
@@ -39,6 +37,16 @@ pub fn decode_response(state: &State, operation: &str, bytes: &[u8]) -> Value {
 /// # Errors
 /// AWS's exception.
 pub fn read(query: &Query<'_>, operation: &str, request: &Value) -> Result<Value, AwsError> {
+    audit_call(query.state, operation, request, &[]);
+    read_unaudited(query, operation, request)
+}
+
+pub(super) fn audit_call(state: &State, operation: &str, request: &Value, of_user: &[&Value]) {
+    let (package, name) = operation.split_once(':').unwrap_or((operation, ""));
+    audit::check(state, package, name, request, of_user);
+}
+
+fn read_unaudited(query: &Query<'_>, operation: &str, request: &Value) -> Result<Value, AwsError> {
     let (package, name) = operation.split_once(':').unwrap_or_default();
     let (path, bytes) = match Registry::of(query.state).rpcs().find(|rpc| rpc.name == name && rpc.package == package) {
         Some(rpc) => {
@@ -77,10 +85,11 @@ impl Run<'_> {
     /// The journal is asked once for each call, because a second question counts as a repeated call.
     fn make_call(&self, operation: &str, request: Value, is_removal: bool) -> Step<Value> {
         let Some((at, result)) = (self.journal)(operation, &request) else {
+            audit_call(self.query.state, operation, &request, &[self.properties, self.before]);
             return Err(Stop::Call(operation.to_owned(), request));
         };
         let (is_deletion, now) = (matches!(self.purpose, Purpose::Delete | Purpose::Snapshot), self.query.now);
-        let is_in_use = |refusal: &Failure| IN_USE.iter().any(|part| refusal.exception.contains(part));
+        let is_in_use = |refusal: &Failure| self.is_among(refusal, |exceptions| exceptions.in_use);
         match result {
             Err(refusal) if (is_deletion || is_removal) && self.finds_nothing(operation, &request, &refusal) => {
                 Ok(Value::Null)
@@ -102,11 +111,7 @@ impl Run<'_> {
     /// See [`Self::call`].
     pub fn add(&self, operation: &str, request: Value) -> Step {
         match self.call(operation, request) {
-            Err(Stop::Failed(refusal))
-                if ["Duplicate", "Already"].iter().any(|part| refusal.exception.contains(part)) =>
-            {
-                Ok(())
-            }
+            Err(Stop::Failed(refusal)) if self.is_among(&refusal, |exceptions| exceptions.existing) => Ok(()),
             result => result.map(drop),
         }
     }
@@ -117,6 +122,12 @@ impl Run<'_> {
     /// See [`Self::call`].
     pub fn remove(&self, operation: &str, request: Value) -> Step {
         self.make_call(operation, request, true).map(drop)
+    }
+
+    fn is_among(&self, refusal: &Failure, list: fn(&Exceptions) -> &'static str) -> bool {
+        let types =
+            Registry::of(self.query.state).services().flat_map(|service| service.resource_types).copied().flatten();
+        types.flat_map(|kind| list(kind.exceptions).split_whitespace()).any(|name| name == refusal.exception)
     }
 
     /// Whether a call has failed because its resource doesn't exist. Some tables, such as Auto Scaling's, have one exception for all
@@ -130,7 +141,7 @@ impl Run<'_> {
                 Records::new(table, self.query.state, self.query.scope).named(kind, request.as_object()?).err()?;
             Some(matches!(error.origin, Origin::Missing(_)) && error.name.as_str() == refusal.exception)
         };
-        refusal.is_missing() || lacks_row() == Some(true)
+        self.is_among(refusal, |exceptions| exceptions.missing) || lacks_row() == Some(true)
     }
 
     /// Calls a read of a service beside ECS, and returns the part of the response at a JSON pointer.
@@ -138,10 +149,18 @@ impl Run<'_> {
     /// # Errors
     /// The read is refused, or the response lacks that part.
     pub fn read(&self, operation: &str, request: &Value, pointer: &str) -> Step<Value> {
+        audit_call(self.query.state, operation, request, &[]);
+        self.read_for_user(operation, request)?.pointer_mut(pointer).map(Value::take).ok_or_else(|| self.missing())
+    }
+
+    /// Calls a read whose operation and request a user has written.
+    ///
+    /// # Errors
+    /// The read is refused.
+    pub fn read_for_user(&self, operation: &str, request: &Value) -> Step<Value> {
         let region = if operation.starts_with("s3:") { self.home_region } else { &self.query.scope.region };
         let scope = Scope { region: region.to_owned(), account: self.query.scope.account.clone() };
-        let mut response = read(&Query::at(self.query.state, &scope, self.query.now), operation, request)?;
-        response.pointer_mut(pointer).map(Value::take).ok_or_else(|| self.missing())
+        Ok(read_unaudited(&Query::at(self.query.state, &scope, self.query.now), operation, request)?)
     }
 
     /// Refuses to create a resource that exists, for operations that would silently take it over.

@@ -1,9 +1,34 @@
 //! Why the handler of a resource has failed.
 
+use super::ResourceType;
 use crate::{AwsError, Origin};
 
-/// Parts of the names of the exceptions with which AWS reports a missing resource.
-const MISSING: [&str; 6] = ["NotFound", "NoSuch", "DoesNotExist", "NonExistent", "Nonexistent", "NotAttached"];
+/// The exceptions of a service that don't fail a handler. A stack stores only the name of a call's exception, and not its origin.
+/// Names are separated by spaces.
+pub struct Exceptions {
+    /// What a call deletes or removes is already gone.
+    pub missing: &'static str,
+    /// What a call deletes is still in use, so the call is repeated.
+    pub in_use: &'static str,
+    /// What a call [adds](super::Run::add) is already there.
+    pub existing: &'static str,
+}
+
+impl Exceptions {
+    /// Every exception fails its handler.
+    pub const NONE: Self = Self { missing: "", in_use: "", existing: "" };
+
+    /// Declares the exceptions with the service's types. They hold for every handler, because a handler may call other services.
+    #[must_use]
+    pub const fn with_types<const N: usize>(&'static self, mut types: [ResourceType; N]) -> [ResourceType; N] {
+        let mut at = 0;
+        while at < N {
+            types[at].exceptions = self;
+            at += 1;
+        }
+        types
+    }
+}
 
 /// A service's refusal, or a failure that the handler has found itself.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -22,10 +47,10 @@ impl Failure {
         Self { exception: exception.to_owned(), message: message.into(), origin: Some(origin) }
     }
 
-    /// Whether the origin or the exception says that a resource doesn't exist.
+    /// Whether a read has failed because a resource doesn't exist.
     #[must_use]
-    pub fn is_missing(&self) -> bool {
-        matches!(self.origin, Some(Origin::Missing(_))) || MISSING.iter().any(|part| self.exception.contains(part))
+    pub const fn is_missing(&self) -> bool {
+        matches!(self.origin, Some(Origin::Missing(_)))
     }
 }
 

@@ -4,15 +4,19 @@
 //! The leader makes that call exactly once, and runs the handler again from its start. A handler must therefore build the same requests
 //! each time, and must guard a check that its own calls would spoil with [`Run::is_first`].
 
+pub mod audit;
 mod calls;
+mod defaults;
 mod failure;
+pub mod ingress;
 mod properties;
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 
 pub use calls::{decode_response, read};
-pub use failure::Failure;
+pub use defaults::capitalized;
+pub use failure::{Exceptions, Failure};
 pub use properties::{camel, entries, items, text};
 use serde_json::Value;
 
@@ -60,7 +64,8 @@ pub struct ResourceType {
     /// Such as `AWS::EC2::VPC`.
     pub name: &'static str,
     /// Creates the resource, or updates it in place. It reports the physical id with [`Run::created`] as soon as the resource exists.
-    pub put: fn(&Run<'_>) -> Step,
+    put: fn(&Run<'_>) -> Step,
+    defaults: fn(&Run<'_>) -> Value,
     /// Deletes the resource, which may be incomplete or already gone.
     pub delete: fn(&Run<'_>) -> Step,
     /// Reads the actual properties and attributes under CloudFormation's names, for drift detection and `Fn::GetAtt`.
@@ -77,6 +82,10 @@ pub struct ResourceType {
     pub note: &'static str,
     /// The resource starts only when no resource of an earlier wave is making calls.
     pub wave: Wave,
+    /// The resource changes the resources that it refers to, as a route changes its table.
+    pub is_modifier: bool,
+    independent: &'static [&'static str],
+    exceptions: &'static Exceptions,
 }
 
 impl ResourceType {
@@ -86,6 +95,7 @@ impl ResourceType {
         Self {
             name,
             put,
+            defaults: |_| Value::Null,
             delete,
             read: None,
             name_property: "",
@@ -94,6 +104,9 @@ impl ResourceType {
             replaced_by: "",
             note: "",
             wave: Wave::Settings,
+            is_modifier: false,
+            independent: &[],
+            exceptions: &Exceptions::NONE,
         }
     }
 
@@ -101,6 +114,13 @@ impl ResourceType {
     #[must_use]
     pub const fn named(self, name_property: &'static str, name_chars_max: usize) -> Self {
         Self { name_property, name_chars_max, ..self }
+    }
+
+    /// Gives the values that properties take when an update drops them, in the form of a template. A structure has the defaults of its
+    /// fields. Take them from the service, with [`Run::defaults_of`] or from its constants.
+    #[must_use]
+    pub const fn defaults(self, defaults: fn(&Run<'_>) -> Value) -> Self {
+        Self { defaults, ..self }
     }
 
     /// Sets `is_lower_case`.
@@ -131,6 +151,24 @@ impl ResourceType {
     #[must_use]
     pub const fn wave(self, wave: Wave) -> Self {
         Self { wave, ..self }
+    }
+
+    /// Sets `is_modifier`.
+    #[must_use]
+    pub const fn modifier(self) -> Self {
+        Self { is_modifier: true, ..self }
+    }
+
+    /// Names the properties, at any depth, that are [independent](Self::is_independent).
+    #[must_use]
+    pub const fn independent(self, independent: &'static [&'static str]) -> Self {
+        Self { independent, ..self }
+    }
+
+    /// Whether an unknown value in a property has a valid form, and doesn't bear on the validity of the other properties.
+    #[must_use]
+    pub fn is_independent(&self, property: &str) -> bool {
+        matches!(property, "Description" | "Tags") || self.independent.contains(&property)
     }
 
     /// Marks a type whose resources are only recorded.

@@ -106,14 +106,23 @@ fn answered(members: Members) -> Answer {
 }
 
 fn write_resource(apply: &mut Apply<'_>, request: &WriteResourceRequest) -> Result<Answer, AwsError> {
-    write_by_name(apply, &request.service, &request.operation, &request.request).map(answered)
+    write_admitted(apply, &request.service, &request.operation, &request.request).map(answered)
 }
 
-/// Applies a write of any table within the current entry. `request` is JSON.
+/// Applies a write of any table within the current entry. `request` is JSON that a service has composed.
 ///
 /// # Errors
 /// AWS's exception.
 pub fn write_by_name(apply: &mut Apply<'_>, package: &str, operation: &str, request: &str) -> Answered {
+    crate::resources::audit::check(apply.state, package, operation, &request, &[]);
+    write_admitted(apply, package, operation, request)
+}
+
+/// Like [`write_by_name`], for a request in the form of the log, which may have fields that AWS's model lacks.
+///
+/// # Errors
+/// AWS's exception.
+pub fn write_admitted(apply: &mut Apply<'_>, package: &str, operation: &str, request: &str) -> Answered {
     let (service, operation) = find(Registry::of(apply.state), package, operation, true)?;
     let operation = operation.in_schema(apply.schema).ok_or_else(|| {
         let text = "This operation is available once all controllers have this release: upgrade the others.";
@@ -189,7 +198,7 @@ pub fn make(apply: &mut Apply<'_>, scope: &Scope, changes: Vec<Change>) {
 }
 
 fn read_resource(query: &Query<'_>, request: &ReadResourceRequest) -> Result<Answer, AwsError> {
-    read_by_name(query, &request.service, &request.operation, &request.request).map(answered)
+    read_admitted(query, &request.service, &request.operation, &request.request).map(answered)
 }
 
 /// Answers a read of any table. `request` is JSON.
@@ -197,6 +206,11 @@ fn read_resource(query: &Query<'_>, request: &ReadResourceRequest) -> Result<Ans
 /// # Errors
 /// AWS's exception.
 pub fn read_by_name(query: &Query<'_>, package: &str, operation: &str, request: &str) -> Answered {
+    crate::resources::audit::check(query.state, package, operation, &request, &[]);
+    read_admitted(query, package, operation, request)
+}
+
+fn read_admitted(query: &Query<'_>, package: &str, operation: &str, request: &str) -> Answered {
     let (service, operation) = find(Registry::of(query.state), package, operation, false)?;
     let scope = &home(service, query.scope);
     let records = Records { service, state: query.state, scope, now: query.now, bits: 0 };

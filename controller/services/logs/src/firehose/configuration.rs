@@ -10,6 +10,8 @@ use serde_json::{Value, json};
 
 use super::{INVALID, NAME, STREAM, TABLE, VALIDATION, prefixes};
 
+pub(super) const DEFAULT_COMPRESSION: &str = "UNCOMPRESSED";
+pub(super) const DEFAULT_ROTATION: &str = "OneDay";
 pub(super) const S3: &str = "ExtendedS3";
 pub(super) const OPENSEARCH: &str = "Amazonopensearchservice";
 pub(super) const ELASTICSEARCH: &str = "Elasticsearch";
@@ -264,7 +266,7 @@ fn complete_bucket(fields: &mut Members) -> Result<(), AwsError> {
     let is_partitioned = is_enabled("DynamicPartitioningConfiguration");
     let needs_large_buffer = is_partitioned || is_enabled("DataFormatConversionConfiguration");
     let mut violations = complete_common(fields, if needs_large_buffer { 128 } else { 5 }, 128);
-    fields.entry("CompressionFormat").or_insert_with(|| "UNCOMPRESSED".into());
+    fields.entry("CompressionFormat").or_insert_with(|| DEFAULT_COMPRESSION.into());
     fields.entry("EncryptionConfiguration").or_insert_with(|| json!({ "NoEncryptionConfig": "NoEncryption" }));
     let bucket = text(fields, "BucketARN");
     let is_bucket = bucket.starts_with("arn:") && bucket.contains(":s3:::") && !bucket.contains('/');
@@ -295,7 +297,7 @@ fn complete_bucket(fields: &mut Members) -> Result<(), AwsError> {
 }
 
 fn complete_search(fields: &mut Members) -> Result<(), AwsError> {
-    let defaults = json!({ "IndexRotationPeriod": "OneDay", "RetryOptions": { "DurationInSeconds": 300 }, "S3BackupMode": "FailedDocumentsOnly" });
+    let defaults = json!({ "IndexRotationPeriod": DEFAULT_ROTATION, "RetryOptions": { "DurationInSeconds": 300 }, "S3BackupMode": "FailedDocumentsOnly" });
     add_defaults(fields, defaults);
     let mut violations = complete_common(fields, 5, 100);
     violations.length("indexName", text(fields, "IndexName"), 1..=80);

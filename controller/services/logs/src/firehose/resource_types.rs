@@ -4,6 +4,7 @@ use drydock_kit::resources::{ResourceType, Run, Step, entries, text};
 use drydock_kit::table::Members;
 use serde_json::{Value, json};
 
+use super::configuration::{DEFAULT_COMPRESSION, DEFAULT_ROTATION};
 use super::configuration::{DESTINATION_ID, ENCRYPTION_INPUT};
 use super::{NAME, Plan};
 
@@ -14,7 +15,30 @@ const VERSION: &str = "UpdatedVersion";
 pub(crate) const TYPES: &[ResourceType] = &[ResourceType::new("AWS::KinesisFirehose::DeliveryStream", put, |run| {
     run.remove("firehose:DeleteDeliveryStream", json!({ NAME: run.id() }))
 })
+.defaults(defaults)
 .named(NAME, 64)];
+
+/// Only the destinations and the buckets that the template still has get defaults.
+fn defaults(run: &Run<'_>) -> Value {
+    let disabled = json!({ "Enabled": false });
+    let settings = json!({
+        "BufferingHints": {}, "CloudWatchLoggingOptions": disabled, "CompressionFormat": DEFAULT_COMPRESSION,
+        "CustomTimeZone": "UTC", "DataFormatConversionConfiguration": disabled, "ErrorOutputPrefix": "",
+        "FileExtension": "", "IndexRotationPeriod": DEFAULT_ROTATION, "Prefix": "",
+        "ProcessingConfiguration": disabled, "RetryOptions": {},
+    });
+    let of_destination = |(property, destination): (&String, &Value)| {
+        let mut defaults = settings.clone();
+        for bucket in ["S3BackupConfiguration", "S3Configuration"] {
+            defaults[bucket] = destination.get(bucket).map(|_| settings.clone()).into();
+        }
+        (property.clone(), defaults)
+    };
+    entries(run.properties)
+        .filter(|(property, _)| property.ends_with("DestinationConfiguration"))
+        .map(of_destination)
+        .collect()
+}
 
 fn put(run: &Run<'_>) -> Step {
     if run.is_new() {
@@ -42,7 +66,9 @@ fn update(run: &Run<'_>) -> Step {
         let version = text(&run.attribute(VERSION));
         let mut request =
             json!({ NAME: run.id(), "DestinationId": DESTINATION_ID, "CurrentDeliveryStreamVersionId": version });
-        request[format!("{kind}DestinationUpdate")] = as_update(fields, &run.before[property]).into();
+        // Iceberg is the only destination whose update has the names of its creation.
+        request[format!("{kind}DestinationUpdate")] =
+            if kind == "Iceberg" { fields.clone() } else { as_update(fields).into() };
         run.call("firehose:UpdateDestination", request)?;
     }
     if run.changed(ENCRYPTION_INPUT) {
@@ -52,26 +78,12 @@ fn update(run: &Run<'_>) -> Step {
     run.retag(&stream, ["firehose:TagDeliveryStream", "Tags"], ["firehose:UntagDeliveryStream", "TagKeys"], Some(PAIR))
 }
 
-/// UpdateDestination keeps the fields that it isn't given, so a removed property needs its default.
-fn as_update(fields: &Value, before: &Value) -> Members {
+/// A destination with the names that UpdateDestination has for its buckets.
+fn as_update(fields: &Value) -> Members {
     let mut update = Members::new();
-    for (name, _) in entries(before) {
-        let default = match name.as_str() {
-            "Prefix" | "ErrorOutputPrefix" | "FileExtension" => json!(""),
-            "CustomTimeZone" => json!("UTC"),
-            "CompressionFormat" => json!("UNCOMPRESSED"),
-            "IndexRotationPeriod" => json!("OneDay"),
-            "BufferingHints" | "RetryOptions" => json!({}),
-            "ProcessingConfiguration" | "CloudWatchLoggingOptions" | "DataFormatConversionConfiguration" => {
-                json!({ "Enabled": false })
-            }
-            _ => continue,
-        };
-        update.insert(name.clone(), default);
-    }
     for (name, value) in entries(fields) {
         if matches!(name.as_str(), "S3Configuration" | "S3BackupConfiguration") {
-            update.insert(name.replace("Configuration", "Update"), as_update(value, &before[name]).into());
+            update.insert(name.replace("Configuration", "Update"), as_update(value).into());
         } else {
             update.insert(name.clone(), value.clone());
         }

@@ -1,20 +1,23 @@
 //! CloudFormation's types for the filters and the recorded resources of CloudWatch Logs.
 
-use drydock_kit::resources::{ResourceType, Run, Step, camel, items, text};
+use drydock_kit::resources::{Exceptions, ResourceType, Run, Step, camel, items, text};
 use serde_json::{Value, json};
 
-pub(crate) const TYPES: &[ResourceType] = &[
+const EXCEPTIONS: Exceptions =
+    Exceptions { missing: "ResourceNotFoundException", in_use: "ResourceInUseException", ..Exceptions::NONE };
+
+pub(crate) const TYPES: &[ResourceType] = &EXCEPTIONS.with_types([
     ResourceType::new("AWS::Logs::MetricFilter", |run| put_filter(run, "Metric"), |run| delete_filter(run, "Metric"))
         .named("FilterName", 512),
     ResourceType::new(
         "AWS::Logs::SubscriptionFilter",
         |run| put_filter(run, "Subscription"),
         |run| delete_filter(run, "Subscription"),
-    )
+    ).modifier()
     .named("FilterName", 512),
     ResourceType::new("AWS::Logs::ResourcePolicy", put_log_policy, |run| {
         run.remove("logs:DeleteResourcePolicy", json!({ "policyName": run.id() }))
-    })
+    }).modifier()
     .recorded(),
     ResourceType::new("AWS::Logs::QueryDefinition", put_query_definition, |run| {
         delete(run, "QueryDefinition", "queryDefinitionId")
@@ -22,7 +25,7 @@ pub(crate) const TYPES: &[ResourceType] = &[
     .recorded(),
     ResourceType::new("AWS::Logs::AccountPolicy", put_account_policy, |run| {
         run.remove("logs:DeleteAccountPolicy", camel(&run.request("PolicyName PolicyType", Value::Null)))
-    })
+    }).modifier()
     .recorded(),
     ResourceType::new("AWS::Logs::Transformer", put_transformer, |run| {
         delete(run, "Transformer", "logGroupIdentifier")
@@ -30,7 +33,7 @@ pub(crate) const TYPES: &[ResourceType] = &[
     .recorded(),
     ResourceType::new("AWS::Logs::LogAnomalyDetector", put_detector, |run| {
         delete(run, "LogAnomalyDetector", "anomalyDetectorArn")
-    })
+    }).defaults(|run| run.defaults_of("logs:CreateLogAnomalyDetector", "", json!({ "FilterPattern": "" })))
     .recorded(),
     ResourceType::new("AWS::Logs::Destination", put_destination, |run| delete(run, "Destination", "destinationName"))
         .recorded(),
@@ -40,8 +43,8 @@ pub(crate) const TYPES: &[ResourceType] = &[
         delete(run, "DeliveryDestination", "name")
     })
     .recorded(),
-    ResourceType::new("AWS::Logs::Delivery", put_delivery, |run| delete(run, "Delivery", "id")).recorded(),
-];
+    ResourceType::new("AWS::Logs::Delivery", put_delivery, |run| delete(run, "Delivery", "id")).defaults(|_| json!({ "FieldDelimiter": "", "RecordFields": [], "S3EnableHiveCompatiblePath": false, "S3SuffixPath": "" })).recorded(),
+]);
 
 fn delete(run: &Run<'_>, noun: &str, id_field: &str) -> Step {
     run.remove(&format!("logs:Delete{noun}"), json!({ id_field: run.id() }))

@@ -19,22 +19,29 @@ pub(super) struct Setting {
     pub(super) name: &'static str,
     min: u64,
     pub(super) max: u64,
-    default: u64,
 }
 
-pub(super) const DELAY: Setting = Setting { name: "DelaySeconds", min: 0, max: 900, default: 0 };
-pub(super) const SIZE: Setting = Setting { name: "MaximumMessageSize", min: 1_024, max: BYTES_MAX, default: BYTES_MAX };
-pub(super) const WAIT: Setting = Setting { name: "ReceiveMessageWaitTimeSeconds", min: 0, max: 20, default: 0 };
-pub(super) const VISIBILITY: Setting = Setting { name: "VisibilityTimeout", min: 0, max: 43_200, default: 30 };
-const RETENTION: Setting = Setting { name: "MessageRetentionPeriod", min: 60, max: 1_209_600, default: 345_600 };
-const KEY_REUSE: Setting = Setting { name: "KmsDataKeyReusePeriodSeconds", min: 60, max: 86_400, default: 300 };
+pub(super) const DELAY: Setting = Setting { name: "DelaySeconds", min: 0, max: 900 };
+pub(super) const SIZE: Setting = Setting { name: "MaximumMessageSize", min: 1_024, max: BYTES_MAX };
+pub(super) const WAIT: Setting = Setting { name: "ReceiveMessageWaitTimeSeconds", min: 0, max: 20 };
+pub(super) const VISIBILITY: Setting = Setting { name: "VisibilityTimeout", min: 0, max: 43_200 };
+const RETENTION: Setting = Setting { name: "MessageRetentionPeriod", min: 60, max: 1_209_600 };
+const KEY_REUSE: Setting = Setting { name: "KmsDataKeyReusePeriodSeconds", min: 60, max: 86_400 };
 
+/// The reuse period of a queue that has a KMS key, in seconds.
+pub(super) const KEY_REUSE_DEFAULT: u64 = 300;
 /// A longer value is refused. Every operation on a message reads its queue's attributes.
 const VALUE_BYTES_MAX: usize = 20 * 1_024;
 const RECEIVE_COUNT_MAX: u64 = 1_000;
 const ALLOWED_SOURCES_MAX: usize = 10;
 
 impl Setting {
+    /// The default that the table declares. A new queue has the largest size, although the table must keep that of the first releases.
+    fn fallback(&self) -> u64 {
+        let declared = super::TABLE.kind(super::QUEUE).constant("Attributes").filter(|_| self.name != SIZE.name);
+        declared.and_then(|attributes| self.parse(attributes[self.name].as_str()?)).unwrap_or(self.max)
+    }
+
     fn parse(&self, text: &str) -> Option<u64> {
         text.parse().ok().filter(|number| (self.min..=self.max).contains(number))
     }
@@ -73,7 +80,7 @@ impl Queue<'_> {
     }
 
     pub(super) fn setting(&self, setting: &Setting) -> u64 {
-        setting.parse(self.attribute(setting.name)).unwrap_or(setting.default)
+        setting.parse(self.attribute(setting.name)).unwrap_or_else(|| setting.fallback())
     }
 
     /// The steady time at which a message's retention period ends.
@@ -145,7 +152,7 @@ pub(super) fn check(records: &Records<'_>, given: &mut Members) -> Result<(), Aw
 /// A KMS key replaces SQS's own encryption, and the default reuse period ends with the key.
 fn follow_key(changes: &mut Members) {
     match changes.get("KmsMasterKeyId").and_then(Value::as_str) {
-        Some("") if KEY_REUSE.parse(text(changes, KEY_REUSE.name)) == Some(KEY_REUSE.default) => {
+        Some("") if KEY_REUSE.parse(text(changes, KEY_REUSE.name)) == Some(KEY_REUSE_DEFAULT) => {
             changes.insert(KEY_REUSE.name.to_owned(), "".into());
         }
         Some("") | None => {}

@@ -148,7 +148,9 @@ fn checked(records: &Records<'_>, members: &mut Members) -> Result<(), AwsError>
     let Some(Value::Object(attributes)) = members.get_mut("Attributes") else { return Ok(()) };
     let has_key = attributes.contains_key("KmsMasterKeyId");
     let own = if has_key { "KmsDataKeyReusePeriodSeconds" } else { "SqsManagedSseEnabled" };
-    attributes.entry(own).or_insert_with(|| json!(if has_key { "300" } else { "true" }));
+    attributes
+        .entry(own)
+        .or_insert_with(|| json!(if has_key { attributes::KEY_REUSE_DEFAULT.to_string() } else { true.to_string() }));
     if attributes.get("FifoQueue").is_some_and(|fifo| fifo == "true") != is_fifo {
         return Err(
             records.invalid(Aws, "The name of a FIFO queue can only end with .fifo, and no other queue's does.")

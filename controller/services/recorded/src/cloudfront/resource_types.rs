@@ -33,6 +33,7 @@ pub(crate) const TYPES: &[ResourceType] = &[
     ResourceType::new("AWS::CloudFront::MonitoringSubscription", put_monitoring, |run| {
         run.remove("cloudfront:DeleteMonitoringSubscription", json!({ "DistributionId": run.id() }))
     })
+    .modifier()
     .recorded(),
 ];
 
@@ -84,7 +85,7 @@ fn structure_for_api(name: &str, fields: &Members) -> Members {
             RENAMED.iter().find(|(in_template, _)| in_template == field).map_or(field.as_str(), |(_, in_api)| *in_api);
         structure.insert(field.to_owned(), for_api(field, value));
     }
-    if let Some(quantity) = structure.get("Items").map(|list| items(list).len()) {
+    if let Some(quantity) = structure.get("Items").filter(|_| name != "KeyGroupConfig").map(|list| items(list).len()) {
         structure.insert("Quantity".to_owned(), quantity.into());
     }
     if let Some(cached) = structure.remove("CachedMethods")
@@ -126,7 +127,9 @@ fn configuration(run: &Run<'_>) -> Members {
     let property =
         if noun(run) == "VpcOrigin" { "VpcOriginEndpointConfig".to_owned() } else { format!("{}Config", noun(run)) };
     let mut config = drydock_kit::table::rows::set(for_api(&property, run.get(&property)));
-    config.entry("CallerReference").or_insert(run.name.into());
+    if matches!(noun(run), "CloudFrontOriginAccessIdentity" | "Distribution" | "PublicKey") {
+        config.entry("CallerReference").or_insert(run.name.into());
+    }
     Members::from_iter([(property, config.into())])
 }
 

@@ -12,6 +12,8 @@ pub(crate) const TYPES: &[ResourceType] = &[
     ResourceType::new("AWS::SSM::Association", put_association, |run| {
         run.remove("ssm:DeleteAssociation", json!({ "AssociationId": run.id() }))
     })
+    .modifier()
+    .defaults(|run| run.defaults_of("ssm:CreateAssociation", "", json!({ "Targets": [] })))
     .recorded(),
 ];
 

@@ -107,7 +107,7 @@ impl Commit {
 
 pub(crate) fn attempt(apply: &mut Apply<'_>, request: &[u8]) -> drydock_state::Answer {
     let result: Result<Vec<u8>, AwsError> = drydock_kit::convert(request, |write: &WriteResourceRequest| {
-        let response = table::write_by_name(apply, &write.service, &write.operation, &write.request);
+        let response = table::write_admitted(apply, &write.service, &write.operation, &write.request);
         response.map(|fields| recorded::Answer { json: Value::Object(fields).to_string() })
     });
     match result {

@@ -11,6 +11,7 @@ use serde::Deserialize as _;
 use serde_json::{Value, json};
 
 use super::definition::{Definition, Index};
+use super::destinations::PRECISION;
 
 const SETTINGS: &str =
     "BillingMode DeletionProtectionEnabled OnDemandThroughput ProvisionedThroughput TableClass WarmThroughput";
@@ -19,10 +20,10 @@ const RECOVERY: &str = "PointInTimeRecoverySpecification";
 const TTL: &str = "TimeToLiveSpecification";
 const DESTINATION: &str = "KinesisStreamSpecification";
 
-pub(crate) const TYPES: &[ResourceType] = &[
-    as_table(ResourceType::new("AWS::DynamoDB::Table", put_table, delete_table)),
-    as_table(ResourceType::new("AWS::DynamoDB::GlobalTable", put_global_table, delete_table)),
-];
+const PLAIN_TABLE: ResourceType =
+    as_table(ResourceType::new("AWS::DynamoDB::Table", put_table, delete_table).defaults(defaults));
+pub(crate) const TYPES: &[ResourceType] =
+    &[PLAIN_TABLE, as_table(ResourceType::new("AWS::DynamoDB::GlobalTable", put_global_table, delete_table))];
 
 const fn as_table(resource_type: ResourceType) -> ResourceType {
     resource_type.named("TableName", 255).replaced_by("KeySchema LocalSecondaryIndexes")
@@ -30,6 +31,11 @@ const fn as_table(resource_type: ResourceType) -> ResourceType {
 
 fn delete_table(run: &Run<'_>) -> Step {
     run.remove("dynamodb:DeleteTable", json!({ "TableName": run.name }))
+}
+
+fn defaults(run: &Run<'_>) -> Value {
+    // A table that is billed per request must not be given a throughput.
+    run.defaults_of("dynamodb:CreateTable", "", json!({ "ProvisionedThroughput": null, "TableClass": "STANDARD" }))
 }
 
 fn put_table(run: &Run<'_>) -> Step {
@@ -50,7 +56,7 @@ fn put_table(run: &Run<'_>) -> Step {
             run.set(attribute, value.clone());
         }
     }
-    if run.changed(RECOVERY) && run.has(RECOVERY) {
+    if run.changed(RECOVERY) {
         run.call("dynamodb:UpdateContinuousBackups", run.request(RECOVERY, table))?;
     }
     update_ttl(run, &current)?;
@@ -122,11 +128,11 @@ fn update_ttl(run: &Run<'_>, current: &Definition) -> Step {
 fn update_destination(run: &Run<'_>, current: &Definition) -> Step {
     let old = current.destination().unwrap_or(&Value::Null);
     let new = run.get(DESTINATION);
-    let differs = ["StreamArn", super::destinations::PRECISION].into_iter().any(|field| old[field] != new[field]);
+    let differs = ["StreamArn", PRECISION].into_iter().any(|field| old[field] != new[field]);
     for (verb, destination) in [("Disable", old), ("Enable", new)] {
         if run.changed(DESTINATION) && differs && !destination.is_null() {
             let request = json!({
-                "TableName": run.name, "StreamArn": destination["StreamArn"], "EnableKinesisStreamingConfiguration": destination,
+                "TableName": run.name, "StreamArn": destination["StreamArn"], "EnableKinesisStreamingConfiguration": { PRECISION: destination[PRECISION] },
             });
             run.call(&format!("dynamodb:{verb}KinesisStreamingDestination"), request)?;
         }
@@ -196,7 +202,7 @@ fn put_global_table(run: &Run<'_>) -> Step {
         report: RefCell::new(run.report.take()),
         ..*run
     };
-    let result = put_table(&plain);
+    let result = PLAIN_TABLE.deploy(&plain);
     run.report.swap(&plain.report);
     result
 }

@@ -59,6 +59,7 @@ pub(crate) const TYPES: &[ResourceType] = &[
         |run| put(run, "ecr:PutRegistryPolicy", "PolicyText$"),
         |run| run.remove("ecr:DeleteRegistryPolicy", json!({})),
     )
+    .modifier()
     .recorded(),
     ResourceType::new("AWS::ECR::PullThroughCacheRule", put_cache_rule, |run| {
         run.remove("ecr:DeletePullThroughCacheRule", json!({ "ecrRepositoryPrefix": run.id() }))

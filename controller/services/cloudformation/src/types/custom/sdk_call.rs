@@ -78,7 +78,7 @@ pub(super) fn look_up(run: &Run<'_>) -> Option<Substitute> {
     if call.assumed_role_arn.is_some() || call.region.as_ref().is_some_and(|region| *region != run.query.scope.region) {
         return None;
     }
-    let response = run.read(&call.operation()?, &call.parameters.clone().into(), "").ok()?;
+    let response = run.read_for_user(&call.operation()?, &call.parameters.clone().into()).ok()?;
     let mut fields = BTreeMap::new();
     flatten("", &response, &mut fields);
     if let Some(id) = call.physical_resource_id.response_path.as_ref().and_then(|path| fields.get(path)) {

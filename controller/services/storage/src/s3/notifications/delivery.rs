@@ -173,7 +173,7 @@ impl NotificationChannel {
         let destination = destination.ok_or_else(unreachable)?;
         let result = apply.caused_by(Some(Lineage::of(&notification.lineage)), |apply| match destination.service {
             "sqs" => {
-                let mut request = json!({ "QueueName": destination.resource, "MessageBody": notification.body });
+                let mut request = json!({ "QueueUrl": destination.resource, "MessageBody": notification.body });
                 if !notification.trace_header.is_empty() {
                     let header = json!({ "DataType": "String", "StringValue": notification.trace_header });
                     request["MessageSystemAttributes"] = json!({ "AWSTraceHeader": header });
