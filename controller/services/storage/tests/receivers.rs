@@ -25,7 +25,12 @@ const QUEUES: Table = Table {
     invalid: "ValidationException",
     limit: "LimitExceededException",
 };
-const TOPICS: Table = Table { name: "sns", operations: &[write("Publish")], ..QUEUES };
+const TOPICS: Table = Table {
+    name: "sns",
+    operations: &[write("Publish"), Operation::new("GetTopicAttributes", NO_TOPIC, "", "")],
+    ..QUEUES
+};
+const NO_TOPIC: Does = Does::Answer(|_, _| Err(refused(Aws, "NotFoundException", "Topic does not exist")));
 const BUS: Table = Table { name: "events", operations: &[write("AnnounceEvent")], ..QUEUES };
 /// The leader's Publish passes the entrance, which needs AWS's model.
 const MODELS: &[(&str, &str)] = &[("sns", include_str!("../../messaging/proto/drydock/sns/v1/wire.txt"))];

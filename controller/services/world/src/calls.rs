@@ -131,17 +131,6 @@ impl World {
         self.decide(due, &mut Vec::new())
     }
 
-    /// Holds a timer's call to AWS's model, unless a user has written it.
-    fn audit(&self, due: &Due) {
-        let Next::Call { service, operation, request } = &due.action else { return };
-        // A stack's call is audited in its handler, which knows the fields that come from the template.
-        if *due.key.kind != *"cloudformation:call" && due.actor.as_ref().is_none_or(|actor| actor.composes_request) {
-            let request =
-                Invocation::of(service, operation, request).map_or_else(|| request.clone(), |call| call.request());
-            drydock_kit::resources::audit::check(&self.state, service, operation, &request, &[]);
-        }
-    }
-
     fn decide(&self, due: &Due, records: &mut Vec<Call>) -> Command {
         self.audit(due);
         let command = match &due.action {

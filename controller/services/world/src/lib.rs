@@ -8,6 +8,7 @@
     reason = "test support"
 )]
 
+mod audit;
 mod calls;
 pub mod ec2;
 pub mod elb;
