@@ -28,6 +28,7 @@ fn call(caller: &Web<'_>, operation: &str, request: &Value) -> Result<String> {
     let (target, version) = match service {
         "dynamodb" => ("DynamoDB_20120810", 0),
         "kinesis" => ("Kinesis_20131202", 1),
+        "tagging" => ("ResourceGroupsTaggingAPI_20170126", 1),
         _ => ("TrentService", 1),
     };
     let kind = format!("Content-Type: application/x-amz-json-1.{version}");
@@ -178,6 +179,21 @@ impl<'a> Stage<'a> {
         Ok(())
     }
 
+    /// CloudWatch has another name in signatures than in actions.
+    async fn the_tagging_api_needs_the_action_of_each_service(&self) -> Result<()> {
+        let alarm = "arn:aws:cloudwatch:us-east-1:000000000000:alarm:busy";
+        let definition = json!({
+            "AlarmName": "busy", "Namespace": "shop", "MetricName": "orders", "Statistic": "Sum", "Period": 60,
+            "EvaluationPeriods": 1, "Threshold": 1, "ComparisonOperator": "GreaterThanThreshold",
+        });
+        self.admin.cluster.call_table("cloudwatch:PutMetricAlarm", definition).await?;
+        self.set_role(&[statement("Allow", &["*"], &json!({})), statement("Deny", &["cloudwatch:*"], &json!({}))])?;
+        let request = json!({ "ResourceARNList": [alarm, STREAM], "Tags": { "team": "shop" } });
+        let response = done(call(&self.task, "tagging:TagResources", &request))?;
+        ensure!(response.contains("cloudwatch:TagResource") && !response.contains(STREAM), "{response}");
+        audited(self.task.cluster, &["TagResources", STREAM]).await
+    }
+
     async fn a_destination_needs_rights_on_its_stream(&self) -> Result<()> {
         let request = json!({ "TableName": "orders", "StreamArn": STREAM });
         let enable = || call(&self.task, "dynamodb:EnableKinesisStreamingDestination", &request);
@@ -200,5 +216,6 @@ async fn a_task_gets_the_outcomes_of_aws_and_each_refusal_is_audited() -> Result
     stage.a_resources_policy_denies_and_allows().await?;
     stage.condition_keys_count().await?;
     stage.a_destination_needs_rights_on_its_stream().await?;
+    stage.the_tagging_api_needs_the_action_of_each_service().await?;
     cluster.finish().await
 }

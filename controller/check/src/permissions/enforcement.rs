@@ -4,11 +4,12 @@
 use std::sync::Arc;
 
 use drydock_access::{Denial, Trust, denials};
-use drydock_kit::authorization::Permission;
-use drydock_kit::{Query, Scope};
+use drydock_kit::authorization::{Authorization, Permission};
+use drydock_kit::{Query, Registry, Scope};
+use drydock_model::arn::partition;
 use drydock_policy::{Arn, Context, Decision, Principal, Request, RolePolicies};
 
-use super::call::{Actor, Call, Purpose, s3_arn, universal_keys};
+use super::call::{Actor, Call, Purpose, regional_arn, s3_arn, universal_keys};
 use super::judge;
 use super::resources::Guard;
 use crate::Account;
@@ -52,6 +53,13 @@ pub fn first_lack<'a>(
     let attempt = |action, resource| Attempt { action, resource, keys, is_continuation: permission.is_continuation };
     let is_enforced = denials::is_enforced(account.query.state, action);
     let former = permission.former.as_ref().filter(|_| !account.query.state.settings().like_aws);
+    // A Deny that was written for a release keeps its effect too.
+    let mut former_resources = former.into_iter().flat_map(|former| &former.resources).map(String::as_str);
+    if let Some(denied) =
+        former_resources.find(|resource| attempt(action, *resource).is_denied_explicitly(account, role))
+    {
+        return Some((denied, attempt(action, denied).lack(account, role)?));
+    }
     let is_formerly_allowed = former.is_some_and(|former| {
         former.resources.iter().all(|resource| attempt(&former.action, resource).lack(account, role).is_none())
     });
@@ -126,6 +134,12 @@ impl<'a> Attempt<'a> {
         context.extend(self.keys);
         guard.add_keys(account, &mut context);
         let alone = || role.decide_alone(self.action, resource, &context);
+        let allows = |resource: &String| role.decide_alone(self.action, Some(resource), &context) == Decision::Allowed;
+        if resource.is_none()
+            && whole_service(account, self.action).is_some_and(|resources| resources.iter().all(allows))
+        {
+            return (Decision::Allowed, false);
+        }
         // Drydock lets roles use the keys that AWS manages directly, because no service encrypts on their behalf.
         if guard.resource.is_none() || guard.is_managed_key {
             return (alone(), false);
@@ -144,6 +158,20 @@ impl<'a> Attempt<'a> {
         call.actor.context.extend(self.keys);
         call
     }
+}
+
+/// For an action that takes no resource, the texts by which a statement may cover it. A Deny on one bucket therefore doesn't stop
+/// ListBuckets, while a Deny on all of S3 does. `None` if the action takes resources, so that `*` stands for an unknown one.
+fn whole_service(account: &Account<'_>, action: &str) -> Option<[String; 3]> {
+    let (prefix, name) = action.split_once(':')?;
+    let takes_none = |api: &Authorization| {
+        let renamed = api.rows.iter().find(|row| (api.action)(row.operations) == name);
+        renamed.or_else(|| api.row(name)).is_some_and(|row| row.sources.is_empty())
+    };
+    let mut apis = Registry::of(account.query.state).services().flat_map(|service| service.authorization);
+    apis.find(|api| api.prefix == prefix && takes_none(api))?;
+    let global = format!("arn:{}:{prefix}:::*", partition(&account.query.scope.region));
+    Some(["*".to_owned(), regional_arn(account, prefix, "*"), global])
 }
 
 fn guard_of(account: &Account<'_>, resource: &str) -> Arc<Guard> {

@@ -259,6 +259,35 @@ fn a_policy_for_the_resource_that_a_release_asked_for_keeps_working() {
     assert_eq!([update(&released, "web"), update(&released, "other")], ["allowed", "refused"]);
     assert_eq!(update(&cluster("enforce", &[on_resource("Allow", &task_sets)]), "web"), "allowed");
     assert_eq!(update(&cluster("enforce", &[service, on_resource("Deny", &task_sets)]), "web"), "refused");
+    let denied = [on_resource("Allow", "*"), on_resource("Deny", &arn("ecs", "service/default/web"))];
+    assert_eq!(update(&cluster("enforce", &denied), "web"), "refused");
     released.apply(Command::PutSettings(Settings { like_aws: true, ..*released.state.settings() }));
     assert_eq!(update(&released, "web"), "refused");
+}
+
+#[test]
+fn a_deny_on_one_resource_does_not_stop_an_action_that_takes_none() {
+    for (operation, denied, expected) in [
+        ("s3:ListBuckets", "arn:aws:s3:::secret", "allowed"),
+        ("s3:ListBuckets", "arn:aws:s3:::*", "refused"),
+        ("sqs:ListQueues", "arn:aws:sqs:*:*:jobs", "allowed"),
+        ("sqs:ListQueues", "arn:aws:sqs:*:123456789012:*", "refused"),
+        ("ec2:DescribeSubnets", "arn:aws:ec2:*:*:vpc/vpc-1", "allowed"),
+        ("logs:GetQueryResults", "arn:aws:logs:*:*:log-group:secret:*", "refused"),
+    ] {
+        let world = cluster("enforce", &[on_resource("Allow", "*"), on_resource("Deny", denied)]);
+        assert_eq!(outcome(&world, operation, &json!({})), expected, "{operation} {denied}");
+    }
+}
+
+#[test]
+fn a_condition_can_name_a_service_of_cloud_map() {
+    for (operation, field, key) in
+        [("RegisterInstance", "ServiceId", "ServiceArn"), ("DiscoverInstances", "ServiceName", "ServiceName")]
+    {
+        let condition = json!({ "StringLike": { format!("servicediscovery:{key}"): "*own" } });
+        let world = cluster("enforce", &[statement("Allow", "", &condition)]);
+        let ask = |name| outcome(&world, &format!("servicediscovery:{operation}"), &json!({ field: name }));
+        assert_eq!(["own", "other"].map(ask), ["allowed", "refused"]);
+    }
 }

@@ -70,13 +70,15 @@ async fn change_one(host: &dyn Host, caller: &Caller, arn: &str, change: Change<
     let version = host.read_strong().await?;
     let call = changes::call(&Query::new(&version.state, &caller.scope), arn, change)?;
     let scope = if call.is_at_home { host.home() } else { &caller.scope };
-    let caller = &Caller { scope: scope.clone(), ..caller.clone() };
-    host.authorize(caller, &Permission::of(&version.state, scope, call.signing, call.operation, &call.fields))?;
+    let mut caller = Caller { scope: scope.clone(), ..caller.clone() };
+    // The Tagging API's own action has no resource, but the audit trail should say what has changed.
+    arn.clone_into(&mut caller.origin.resource);
+    host.authorize(&caller, &Permission::of(&version.state, scope, call.package, call.operation, &call.fields))?;
     if call.changes_nothing {
         return Ok(());
     }
     let document = call.fields.to_string();
     let request = entrance::read(&ALL, Audience::Aws, call.package, call.operation, document.as_bytes())
         .map_err(AwsError::from)?;
-    host.write(request, caller).await.map(drop)
+    host.write(request, &caller).await.map(drop)
 }

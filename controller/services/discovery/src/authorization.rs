@@ -1,13 +1,13 @@
 //! The IAM actions and resources of Cloud Map and Route 53.
 
 use drydock_kit::authorization::Source::{Custom, Ids, New};
-use drydock_kit::authorization::{ApiRequest, ArnForm, Authorization, Row, on};
+use drydock_kit::authorization::{ApiRequest, ArnForm, Authorization, Permission, Row, on};
 use drydock_kit::table::template::text;
 
 use crate::servicediscovery::queries::discovered;
 
 pub(crate) const APIS: &[Authorization] = &[
-    Authorization::new("servicediscovery", CLOUD_MAP),
+    Authorization { complete: add_keys, ..Authorization::new("servicediscovery", CLOUD_MAP) },
     Authorization { arns: ArnForm::Global, ..Authorization::new("route53", ROUTE_53) },
 ];
 
@@ -34,9 +34,19 @@ const ROUTE_53: &[Row] = &[
     on("*", &[Ids("hostedzone/", "HostedZoneId Id")]),
 ];
 
+fn add_keys(request: &ApiRequest<'_>, permission: &mut Permission) {
+    if request.operation.starts_with("DiscoverInstances") {
+        let copies =
+            [("servicediscovery:NamespaceName", "NamespaceName"), ("servicediscovery:ServiceName", "ServiceName")];
+        request.copy_keys(&copies, &mut permission.keys);
+    } else if request.operation.contains("Instance") {
+        permission.keys.set_all("servicediscovery:ServiceArn", &permission.resources);
+    }
+}
+
 fn discovered_service(request: &ApiRequest<'_>) -> Vec<String> {
     let Some(service) = request.in_table(|records, given| discovered(records, given).ok()) else { return Vec::new() };
-    vec![request.arn("namespace/", text(&service, "NamespaceId")), request.arn("service/", text(&service, "Id"))]
+    vec![request.arn("service/", text(&service, "Id")), request.arn("namespace/", text(&service, "NamespaceId"))]
 }
 
 fn targets_of_operation(request: &ApiRequest<'_>) -> Vec<String> {

@@ -17,8 +17,6 @@ const RESOURCES_MAX: usize = 20;
 
 /// A request to the service that has a resource.
 pub struct Call {
-    /// The service's name in signatures.
-    pub signing: &'static str,
     /// The service's package.
     pub package: &'static str,
     /// AWS's name of the operation.
@@ -67,10 +65,7 @@ pub fn call(query: &Query<'_>, arn: &str, change: Change<'_>) -> Result<Call, Aw
             (operation, Change::Add(&all_tags))
         }
     };
-    // The registry has no `Api` for the built-in services, which sign with their names in ARNs.
-    let api = Registry::of(query.state).apis().find(|api| api.package == taggable.package);
     Ok(Call {
-        signing: api.map_or(taggable.service, |api| api.signing),
         package: taggable.package,
         operation,
         fields: (taggable.request)(&Retagging { query, arn, path, change, notation: taggable.notation }),
@@ -81,13 +76,14 @@ pub fn call(query: &Query<'_>, arn: &str, change: Change<'_>) -> Result<Call, Aw
 
 /// The declaration for an ARN, and the part of the ARN that follows its prefix.
 fn owner<'a>(query: &Query<'_>, arn: &'a str) -> Result<(&'static Taggable, &'a str), AwsError> {
+    let malformed = || AwsError::invalid_parameter(Origin::Aws, "The resource must be given by its ARN.");
     let elsewhere = || {
         AwsError::invalid_parameter(
             Origin::Given(Premise::Scope),
             "The ARN must name the request's region and account.",
         )
     };
-    let Arn { service, region, account, resource, .. } = Arn::parse(arn).ok_or_else(elsewhere)?;
+    let Arn { service, region, account, resource, .. } = Arn::parse(arn).ok_or_else(malformed)?;
     let of_service = Registry::of(query.state).taggable().filter(|taggable| taggable.service == service);
     let candidates = of_service.filter_map(|taggable| Some((taggable, resource.strip_prefix(taggable.prefix)?)));
     // Two versions of an API can have ARNs of the same form.

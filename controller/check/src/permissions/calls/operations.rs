@@ -42,6 +42,7 @@ pub(super) fn request(
     let is_elsewhere = |url: &str| url.contains("://") && !url.contains(&scope.account);
     let is_unknown = entries(fields).any(|(field, _)| DYNAMIC_PLACES.contains(&field))
         || service == "s3" && ["Bucket.$", "Key.$"].iter().any(|field| fields.get(*field).is_some())
+        || name.ends_with("EventBus") && fields.get("Name").is_none()
         || fields["QueueUrl"].as_str().is_some_and(is_elsewhere);
     // The mapping has a `*` for an id that it can't find, and for a name that it takes to be left out. Here the input may give that name,
     // or its field may have the spelling of the SDK for Java, as in `DbInstanceIdentifier`. Stacks and revisions have their names.

@@ -9,9 +9,13 @@ const ROWS: &[Row] = &[
     on("*LogEvents *LogStream", &[Custom(streams)]),
     on(
         "*AccountPolic* *ResourcePolic* *QueryDefinition* DescribeDeliver* DescribeDestinations DescribeIndexPolicies \
-         DescribeLogGroups GetQueryResults ListLogAnomalyDetectors ListLogGroups StopQuery TestMetricFilter",
+         ListLogAnomalyDetectors ListLogGroups StopQuery TestMetricFilter",
         &[],
     ),
+    // AWS's refusals name this ARN, so a policy for all log groups allows the action.
+    on("DescribeLogGroups", &[Custom(|request| vec![request.arn("log-group:", ":log-stream:")])]),
+    // The action has resources, but a query's log groups are outside the state.
+    on("GetQueryResults", &[Custom(|_| Vec::new())]),
     on("StartLiveTail", &[Names("log-group:", "logGroupIdentifiers")]),
     on(
         "CreateDelivery",

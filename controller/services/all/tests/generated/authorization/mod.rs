@@ -20,13 +20,14 @@ use super::transcript::TRANSCRIPTS;
 const DIFFERENT: &[(&str, &str)] = &[
     (
         "ecs:DeregisterTaskDefinition kinesis:DisableEnhancedMonitoring kinesis:EnableEnhancedMonitoring kinesis:UpdateShardCount \
-         kinesis:UpdateStreamMode lambda:CreateEventSourceMapping lambda:ListEventSourceMappings lambda:ListLayerVersions \
+         kinesis:UpdateStreamMode lambda:CreateEventSourceMapping lambda:ListEventSourceMappings \
          logs:DeleteIndexPolicy logs:DescribeQueries logs:PutIndexPolicy",
         "the reference lists no resource, but releases have accepted a policy for the one that the request names",
     ),
     ("cloudwatch:GetMetricData cloudwatch:ListMetrics cloudwatch:PutMetricData", "Drydock has no datasets"),
     ("cloudformation:ListStackRefactors logs:ListLogAnomalyDetectors", "the request can't name such a resource"),
     ("apigatewayv2:TagResource", "the request is a POST, but the reference lists tags only for other methods"),
+    ("logs:DescribeLogGroups", "AWS's refusals name a log group without a name"),
     ("logs:GetQueryResults", "a query and its log groups are outside the state"),
     ("logs:DeleteDeliverySource", "the reference gives it a destination, which the request doesn't name"),
 ];
