@@ -2,6 +2,7 @@
 
 use drydock_kit::Origin::Aws;
 use drydock_kit::resources::{Exceptions, ResourceType, Run, Step, Stop, items, text};
+use drydock_kit::table::Records;
 use serde_json::{Value, json};
 
 const TARGET: &str = "ResourceId ScalableDimension ServiceNamespace";
@@ -15,7 +16,7 @@ pub(crate) const TYPES: &[ResourceType] = &EXCEPTIONS.with_types([
     ResourceType::new("AWS::ApplicationAutoScaling::ScalableTarget", put_target, |run| {
         scaling_removal(run, "DeregisterScalableTarget", target(run))
     })
-    .defaults(|run| run.defaults_of("application-autoscaling:RegisterScalableTarget", "", Value::Null))
+    .defaults(target_defaults)
     .read(read_target),
     ResourceType::new("AWS::ApplicationAutoScaling::ScalingPolicy", put_policy, |run| {
         scaling_removal(run, "DeleteScalingPolicy", run.request("PolicyName", target(run)))
@@ -104,6 +105,12 @@ fn for_api(value: &Value) -> Value {
 
 fn seconds(time: &str) -> Option<i64> {
     time.parse::<jiff::Timestamp>().or_else(|_| format!("{time}Z").parse()).ok().map(jiff::Timestamp::as_second)
+}
+
+fn target_defaults(run: &Run<'_>) -> Value {
+    let records = Records::new(&crate::scaling::TABLE, run.query.state, run.query.scope);
+    let role = crate::scaling::linked_role(&records, &text(&run.properties["ServiceNamespace"]));
+    run.defaults_of("application-autoscaling:RegisterScalableTarget", "", json!({ "RoleARN": role }))
 }
 
 fn put_target(run: &Run<'_>) -> Step {
@@ -202,8 +209,9 @@ fn archive_defaults(run: &Run<'_>) -> Value {
 }
 
 fn put_archive(run: &Run<'_>) -> Step {
-    let request =
-        run.request("Description EventPattern$ KmsKeyIdentifier RetentionDays", json!({ "ArchiveName": run.name }));
+    // Leaders of different releases recognize each other's calls by their requests, so the retention must stay.
+    let fixed = json!({ "ArchiveName": run.name, "RetentionDays": 0 });
+    let request = run.request("Description EventPattern$ KmsKeyIdentifier RetentionDays", fixed);
     let mut archive = if run.is_new() {
         run.call("events:CreateArchive", run.request("SourceArn>EventSourceArn", request))?
     } else {

@@ -259,9 +259,9 @@ fn tags(run: &Run<'_>) -> Value {
 
 fn project_defaults(run: &Run<'_>) -> Value {
     let others = json!({
-        "AutoRetryLimit": 0, "BadgeEnabled": false, "BuildBatchConfig": {}, "ConcurrentBuildLimit": -1,
-        "Description": "", "FileSystemLocations": [], "LogsConfig": {}, "SecondaryArtifacts": [],
-        "SecondarySources": [], "SourceVersion": "", "VpcConfig": {},
+        "AutoRetryLimit": 0, "BadgeEnabled": false, "BuildBatchConfig": {},
+        "FileSystemLocations": [], "LogsConfig": {}, "SecondaryArtifacts": [],
+        "SecondarySources": [], "SourceVersion": "",
     });
     run.defaults_of("codebuild:CreateProject", "", others)
 }
@@ -270,14 +270,22 @@ fn put_project(run: &Run<'_>) -> Step {
     let fields = "Description Source SecondarySources SourceVersion Artifacts SecondaryArtifacts Cache Environment ServiceRole \
         TimeoutInMinutes QueuedTimeoutInMinutes EncryptionKey VpcConfig BadgeEnabled LogsConfig FileSystemLocations BuildBatchConfig \
         ConcurrentBuildLimit AutoRetryLimit";
-    let mut request = camel(&run.request(fields, json!({ "Name": run.name })));
+    // Leaders of different releases recognize each other's calls by their requests, so these fields must stay.
+    let fixed = json!({ "Name": run.name, "VpcConfig": {}, "ConcurrentBuildLimit": -1, "TimeoutInMinutes": 60, "Description": "" });
+    let mut request = camel(&run.request(fields, fixed));
     rename_buildspec(&mut request["source"]);
-    request.get_mut("secondarySources").and_then(Value::as_array_mut).into_iter().flatten().for_each(rename_buildspec);
     request["tags"] = tags(run);
+    // For the same reason, only an update can give the secondary sources their buildspecs.
+    let mut update = request.clone();
+    update.get_mut("secondarySources").and_then(Value::as_array_mut).into_iter().flatten().for_each(rename_buildspec);
+    let needs_update = update != request;
     let mut stored =
         run.call(if run.is_new() { "codebuild:CreateProject" } else { "codebuild:UpdateProject" }, request)?;
     run.created(run.name, "Id");
     run.set("Arn", stored["project"]["arn"].take());
+    if needs_update {
+        run.call("codebuild:UpdateProject", update)?;
+    }
     Ok(())
 }
 

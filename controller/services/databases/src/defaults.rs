@@ -97,3 +97,9 @@ pub(crate) fn describe_cache_versions(_: &Records<'_>, request: &Members) -> Ans
     let described = versions.iter().map(|(engine, version, family)| json!({ "Engine": engine, "EngineVersion": version, "CacheParameterGroupFamily": family }));
     Ok(set(json!({ "CacheEngineVersions": described.collect::<Vec<_>>() })))
 }
+
+/// The parameter group of a cache that names none.
+pub(crate) fn cache_parameter_group(engine: &str, major: &str, is_sharded: bool) -> String {
+    let family = if engine == "memcached" { major } else { major.split('.').next().unwrap_or_default() };
+    format!("default.{engine}{family}{}", if is_sharded { ".cluster.on" } else { "" })
+}

@@ -4,8 +4,15 @@ use drydock_kit::Origin::Aws;
 use drydock_kit::Origin::Gap;
 use drydock_kit::resources::{Exceptions, Purpose, ResourceType, Run, Step, Stop, items, text};
 use drydock_kit::table::rows::set;
+use drydock_kit::table::template::number;
 use drydock_kit::{Millis, SCHEMA_KEPT_DATA};
 use serde_json::{Value, json};
+
+use crate::engines::Engine;
+use crate::provision::engine_of;
+use crate::rds::DOMAIN_FIELDS;
+use crate::resource::{Resource, is_on};
+use crate::{defaults, elasticache};
 
 /// The longest wait for a server.
 const AVAILABLE_MAX_MS: Millis = 3_600_000;
@@ -99,12 +106,12 @@ pub(crate) const TYPES: &[ResourceType] = &EXCEPTIONS.with_types([
         .lower_case()
         .recorded(),
     ResourceType::new("AWS::ElastiCache::CacheCluster", put_cache, |run| CACHE.delete(run))
-        .defaults(cache_defaults)
+        .defaults(|run| cache_defaults(run, &elasticache::CLUSTER))
         .named("ClusterName", 40)
         .lower_case()
         .read(read_cache),
     ResourceType::new("AWS::ElastiCache::ReplicationGroup", put_group, |run| GROUP.delete(run))
-        .defaults(cache_defaults)
+        .defaults(|run| cache_defaults(run, &elasticache::GROUP))
         .named("ReplicationGroupId", 40)
         .lower_case()
         .read(read_group),
@@ -152,6 +159,10 @@ impl Names {
         } else {
             run.changes(fields, self.own(run))
         };
+        let has_domain = |properties: &Value| DOMAIN_FIELDS.iter().any(|name| !properties[name].is_null());
+        if self.noun == INSTANCE.noun && has_domain(run.before) && !has_domain(run.properties) {
+            request["DisableDomain"] = true.into();
+        }
         if let Some(exports) = exports {
             request["CloudwatchLogsExportConfiguration"] = exports;
         }
@@ -305,21 +316,27 @@ fn put_subscription(run: &Run<'_>) -> Step {
 /// AWS's published handlers of RDS leave most dropped properties as they are.
 fn instance_defaults(run: &Run<'_>) -> Value {
     // The instances of a cluster have its security groups.
-    json!({ "VPCSecurityGroups": run.properties["DBClusterIdentifier"].is_null().then(|| json!([])) })
+    let groups = run.properties["DBClusterIdentifier"].is_null().then(|| json!([]));
+    // A limit that equals the storage turns its scaling off.
+    let storage = text(&run.properties["AllocatedStorage"]).parse::<u64>().ok();
+    let storage = storage.or_else(|| INSTANCE.describe(run).ok()?["AllocatedStorage"].as_u64());
+    json!({ "MaxAllocatedStorage": storage, "VPCSecurityGroups": groups })
 }
 
 fn put_instance(run: &Run<'_>) -> Step {
     let port = if run.is_new() { "Port#" } else { "Port>DBPortNumber#" };
-    let fields = format!(
-        "AllocatedStorage# CustomIAMInstanceProfile>CustomIamInstanceProfile {port} VPCSecurityGroups>VpcSecurityGroupIds *"
-    );
+    let fields = format!("AllocatedStorage# {port} VPCSecurityGroups>VpcSecurityGroupIds *");
     INSTANCE.put_or_restore(run, "DBSnapshotIdentifier", "rds:RestoreDBInstanceFromDBSnapshot", &fields)
 }
 
 /// See [`instance_defaults`].
 fn cluster_defaults(run: &Run<'_>) -> Value {
     let retention = &run.defaults_of("rds:CreateDBCluster", "", Value::Null)["BackupRetentionPeriod"];
-    json!({ "BackupRetentionPeriod": retention, "EnableLocalWriteForwarding": false, "VpcSecurityGroupIds": [] })
+    let port = Engine::named(&text(&run.properties["Engine"]).to_lowercase()).map(|engine| engine.port);
+    json!({
+        "BackupRetentionPeriod": retention, "EnableHttpEndpoint": false, "EnableLocalWriteForwarding": false, "Port": port,
+        "VpcSecurityGroupIds": [],
+    })
 }
 
 fn put_cluster(run: &Run<'_>) -> Step {
@@ -360,12 +377,23 @@ fn read_cluster(run: &Run<'_>) -> Step<Value> {
 }
 
 /// A dropped property never turns off the encryption that clients rely on.
-fn cache_defaults(run: &Run<'_>) -> Value {
+fn cache_defaults(run: &Run<'_>, cache: &Resource) -> Value {
     let others = json!({
         "AutomaticFailoverEnabled": false, "MultiAZEnabled": false, "NotificationTopicArn": "",
         "SecurityGroupIds": [], "TransitEncryptionEnabled": null, "VpcSecurityGroupIds": [],
+        "CacheParameterGroupName": default_parameter_group(run, cache),
     });
     run.defaults_of("elasticache:CreateReplicationGroup", "", others)
+}
+
+/// The group for the engine that a cache has after its update. The update itself reports a missing cache or a wrong engine.
+fn default_parameter_group(run: &Run<'_>, cache: &Resource) -> Option<String> {
+    let mut row = cache.get(run.query.state, run.query.scope, &set(json!({ cache.id: run.id() }))).ok()?;
+    for name in ["Engine", "EngineVersion"] {
+        row.extend(run.properties[name].as_str().map(|value| (name.to_owned(), value.to_lowercase().into())));
+    }
+    let (engine, major) = engine_of(&row).ok()??;
+    Some(defaults::cache_parameter_group(engine.name, &major, is_on(&row, "ClusterEnabled")))
 }
 
 fn put_cache(run: &Run<'_>) -> Step {
@@ -373,7 +401,33 @@ fn put_cache(run: &Run<'_>) -> Step {
 }
 
 fn put_group(run: &Run<'_>) -> Step {
+    if !run.is_new() {
+        resize_group(run)?;
+    }
     GROUP.put(run, "*", false)
+}
+
+/// ModifyReplicationGroup changes neither the number of replicas nor the number of shards.
+fn resize_group(run: &Run<'_>) -> Step {
+    // The rest of the update reports a group that is gone.
+    let Ok(row) = elasticache::GROUP.get(run.query.state, run.query.scope, &set(GROUP.own(run))) else { return Ok(()) };
+    let resize = |operation: &str, field: &str, count: u64| {
+        run.call(operation, json!({ GROUP.id: run.id(), "ApplyImmediately": true, field: count }))
+    };
+    if run.changed("NumCacheClusters ReplicasPerNodeGroup") {
+        let besides_primary = run.get("NumCacheClusters").as_u64().map_or(0, |nodes| nodes.saturating_sub(1));
+        let wanted = run.get("ReplicasPerNodeGroup").as_u64().unwrap_or(besides_primary);
+        let current = number(&row, "ReplicasPerNodeGroup");
+        if wanted != current {
+            let verb = if wanted > current { "Increase" } else { "Decrease" };
+            resize(&format!("elasticache:{verb}ReplicaCount"), "NewReplicaCount", wanted)?;
+        }
+    }
+    if is_on(&row, "ClusterEnabled") && run.changed("NumNodeGroups") {
+        let wanted = run.get("NumNodeGroups").as_u64().unwrap_or(1);
+        resize("elasticache:ModifyReplicationGroupShardConfiguration", "NodeGroupCount", wanted)?;
+    }
+    Ok(())
 }
 
 fn cache_endpoint(found: &Value) -> Value {

@@ -25,7 +25,7 @@ use crate::servicediscovery::{INSTANCE, NAMESPACE, SERVICE, dns_records};
 use crate::{last, route53, servicediscovery};
 
 /// How long clients may remember that a name is missing, unless a namespace says otherwise. It is Cloud Map's default, in seconds.
-const NEGATIVE_TTL_S: u32 = 15;
+pub(crate) const NEGATIVE_TTL_S: u32 = 15;
 /// The TTL of a database's endpoint in seconds, as on AWS.
 const ENDPOINT_TTL_S: u32 = 5;
 /// Cloud Map's instances get traffic whatever their revision is.

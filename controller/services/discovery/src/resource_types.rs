@@ -24,12 +24,14 @@ pub(crate) const TYPES: &[ResourceType] = &EXCEPTIONS.with_types([
         |run| put_namespace(run, "PrivateDns"),
         |run| delete(run, "Namespace"),
     )
+    .defaults(namespace_defaults)
     .named("Name", 253),
     ResourceType::new(
         "AWS::ServiceDiscovery::PublicDnsNamespace",
         |run| put_namespace(run, "PublicDns"),
         |run| delete(run, "Namespace"),
     )
+    .defaults(namespace_defaults)
     .named("Name", 253),
     ResourceType::new("AWS::ServiceDiscovery::Service", put_service, |run| delete(run, "Service"))
         .defaults(|_| json!({ "Description": "" }))
@@ -65,6 +67,10 @@ fn delete(run: &Run<'_>, noun: &str) -> Step {
 
 fn retag(run: &Run<'_>) -> Step {
     run.retag_as_usual("servicediscovery", &json!({ "ResourceARN": run.attribute("Arn") }))
+}
+
+fn namespace_defaults(_: &Run<'_>) -> Value {
+    json!({ "Properties": { "DnsProperties": { "SOA": { "TTL": crate::directory::NEGATIVE_TTL_S } } } })
 }
 
 fn put_namespace(run: &Run<'_>, kind: &str) -> Step {

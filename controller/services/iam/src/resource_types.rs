@@ -1,11 +1,15 @@
 //! CloudFormation's `AWS::IAM::*`.
 
+use std::collections::BTreeSet;
+
 use drydock_kit::Origin::Aws;
-use drydock_kit::resources::{Exceptions, ResourceType, Run, Step, Stop, items, text};
+use drydock_kit::resources::{Exceptions, Failure, ResourceType, Run, Step, Stop, items, text};
 use serde_json::{Value, json};
 
 /// The identities that take policies: the word in the names of operations, and the property that lists them.
 const HOLDERS: [(&str, &str); 3] = [("Group", "Groups"), ("Role", "Roles"), ("User", "Users")];
+/// No account can raise the quota of a role's managed policies any further.
+const ATTACHED_RAISED_MAX: usize = 25;
 
 const EXCEPTIONS: Exceptions =
     Exceptions { missing: "NoSuchEntityException", existing: "EntityAlreadyExistsException", ..Exceptions::NONE };
@@ -70,6 +74,12 @@ fn put_role(run: &Run<'_>) -> Step {
     }
     if run.updated("Description MaxSessionDuration") {
         run.call("iam:UpdateRole", run.request("Description MaxSessionDuration", json!({ "RoleName": run.name })))?;
+    }
+    // IAM sees one policy at a time, and so can only report the default quota.
+    let policies: BTreeSet<String> = items(run.get("ManagedPolicyArns")).iter().map(text).collect();
+    if policies.len() > ATTACHED_RAISED_MAX {
+        let message = format!("Cannot exceed quota for PoliciesPerRole: {ATTACHED_RAISED_MAX}");
+        return Err(Stop::Failed(Failure::new(Aws, "LimitExceededException", message)));
     }
     put_identity(run, "Role")
 }

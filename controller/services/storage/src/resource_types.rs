@@ -4,6 +4,10 @@ use drydock_kit::resources::{Exceptions, ResourceType, Run, Step, camel, items, 
 use drydock_kit::table::rows::set;
 use serde_json::{Value, json};
 
+use crate::s3::settings::{DEFAULT_OWNERSHIP, SWITCHES};
+
+const PUBLIC_BLOCK: &str = "PublicAccessBlockConfiguration";
+
 const EXCEPTIONS: Exceptions = Exceptions {
     missing: "LifecyclePolicyNotFoundException NoSuchBucket PullThroughCacheRuleNotFoundException \
         RegistryPolicyNotFoundException RepositoryNotFoundException RepositoryPolicyNotFoundException \
@@ -14,6 +18,7 @@ const EXCEPTIONS: Exceptions = Exceptions {
 
 pub(crate) const TYPES: &[ResourceType] = &EXCEPTIONS.with_types([
     ResourceType::new("AWS::S3::Bucket", put_bucket, |run| run.remove("s3:DeleteBucket", json!({ "Bucket": run.name })))
+        .defaults(bucket_defaults)
         .named("BucketName", 63)
         .lower_case()
         .read(|run| Ok(json!({ "VersioningConfiguration": run.read("s3:GetBucketVersioning", &json!({ "Bucket": run.name }), "")? }))),
@@ -34,6 +39,10 @@ fn renamed(list: &Value, names: &[(&str, &str)]) -> Value {
         .iter()
         .map(|item| set(item.clone()).into_iter().map(|(key, value)| (name(key), value)).collect::<Value>())
         .collect()
+}
+
+fn bucket_defaults(_: &Run<'_>) -> Value {
+    json!({ "OwnershipControls": { "Rules": [{ "ObjectOwnership": DEFAULT_OWNERSHIP }] } })
 }
 
 fn put_bucket(run: &Run<'_>) -> Step {
@@ -63,21 +72,18 @@ fn put_bucket(run: &Run<'_>) -> Step {
         &run.properties["CorsConfiguration"]["CorsRules"],
         &[("ExposedHeaders", "ExposeHeaders"), ("Id", "ID"), ("MaxAge", "MaxAgeSeconds")],
     );
+    // All switches are on without the property, whereas a switch that the property leaves out is off.
+    let all_blocked: Value = SWITCHES.into_iter().map(|switch| (switch, true)).collect();
     // The property, the end of the operations' names, and the request's field with its value.
     let settings = [
         ("BucketEncryption", "BucketEncryption", "ServerSideEncryptionConfiguration", json!({ "Rules": encryption })),
         ("CorsConfiguration", "BucketCors", "CORSConfiguration", json!({ "CORSRules": cors })),
         ("OwnershipControls", "BucketOwnershipControls", "OwnershipControls", run.get("OwnershipControls").clone()),
-        (
-            "PublicAccessBlockConfiguration",
-            "PublicAccessBlock",
-            "PublicAccessBlockConfiguration",
-            run.get("PublicAccessBlockConfiguration").clone(),
-        ),
+        (PUBLIC_BLOCK, "PublicAccessBlock", PUBLIC_BLOCK, run.or(PUBLIC_BLOCK, all_blocked)),
         ("Tags", "BucketTagging", "Tagging", json!({ "TagSet": run.get("Tags") })),
     ];
     for (property, setting, field, value) in settings.into_iter().filter(|(property, ..)| run.changed(property)) {
-        match run.has(property) {
+        match run.has(property) || property == PUBLIC_BLOCK {
             true => run.call(&format!("s3:Put{setting}"), json!({ "Bucket": name, field: value })).map(drop)?,
             false => run.remove(&format!("s3:Delete{setting}"), json!({ "Bucket": name }))?,
         }

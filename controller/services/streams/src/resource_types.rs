@@ -5,6 +5,9 @@ use serde_json::{Value, json};
 
 use crate::settings::RETENTION_HOURS_MIN;
 
+/// Unlike the API, a template has a default for the shards of a provisioned stream.
+const DEFAULT_SHARDS: u64 = 1;
+
 const EXCEPTIONS: Exceptions =
     Exceptions { missing: "ResourceNotFoundException", in_use: "ResourceInUseException", ..Exceptions::NONE };
 
@@ -43,9 +46,8 @@ fn stream_defaults(_: &Run<'_>) -> Value {
 
 fn put_stream(run: &Run<'_>) -> Step {
     if run.is_new() {
-        // Unlike the API, a template gets one provisioned shard by default.
         let is_provisioned = run.get("StreamModeDetails")["StreamMode"] != "ON_DEMAND";
-        let defaults = json!({ "StreamName": run.name, "ShardCount": is_provisioned.then_some(1) });
+        let defaults = json!({ "StreamName": run.name, "ShardCount": is_provisioned.then_some(DEFAULT_SHARDS) });
         let fields = "ShardCount StreamModeDetails MaxRecordSizeInKiB WarmThroughputMiBps RecordDistributionStrategy";
         run.call("kinesis:CreateStream", run.request(fields, defaults))?;
         run.created(run.name, "");
@@ -85,14 +87,33 @@ fn update_capacity(run: &Run<'_>) -> Step {
             call(run, operation, json!({ property: run.get(property) }))?;
         }
     }
-    if run.updated("ShardCount") && run.has("ShardCount") {
-        call(
-            run,
-            "UpdateShardCount",
-            json!({ "TargetShardCount": run.get("ShardCount"), "ScalingType": "UNIFORM_SCALING" }),
-        )?;
+    update_shards(run)
+}
+
+fn update_shards(run: &Run<'_>) -> Step {
+    let is_on_demand = |properties: &Value| properties["StreamModeDetails"]["StreamMode"] == "ON_DEMAND";
+    let has_default = !run.has("ShardCount") && !is_on_demand(run.properties);
+    let is_due = if has_default {
+        run.updated("ShardCount") || is_on_demand(run.before)
+    } else {
+        run.updated("ShardCount") && run.has("ShardCount")
+    };
+    if !is_due {
+        return Ok(());
     }
-    Ok(())
+    let scale = |count: Value| {
+        call(run, "UpdateShardCount", json!({ "TargetShardCount": count, "ScalingType": "UNIFORM_SCALING" }))
+    };
+    let wanted = run.or("ShardCount", DEFAULT_SHARDS);
+    // A call can only halve or double the count, so the way to the default and back takes one call for each run of the handler.
+    if has_default || run.before["ShardCount"].is_null() {
+        let stream = json!({ "StreamName": run.name });
+        let open = run.read("kinesis:DescribeStreamSummary", &stream, "/StreamDescriptionSummary/OpenShardCount")?;
+        if let Some((open, wanted)) = open.as_u64().zip(wanted.as_u64()) {
+            scale(wanted.clamp(open.div_ceil(2), open * 2).into())?;
+        }
+    }
+    scale(wanted)
 }
 
 /// The stream itself says which way the period must move, because a failed update may have left either value.

@@ -3,6 +3,9 @@
 //!
 //! Most known differences come from things that only a controller has: keys, code, metrics and the exact time of a decision.
 //! The leader may change without a schema. `UPDATE_EXPECT=1` accepts a difference that is intended.
+//!
+//! A handler recognizes its earlier calls by their requests. If a round lacks a released call, a new leader may make that call a second
+//! time, so accept such a difference only for an operation that can be repeated.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -27,6 +30,16 @@ fn time_of_round(recorded: &ForDocument) -> Option<u64> {
     };
     let steps = round.put.iter().filter_map(|resource| resource.step.as_ref());
     steps.map(|step| step.started_at).chain(round.put.iter().map(|resource| resource.updated_at)).max()
+}
+
+/// The operations of the released calls that today's round lacks, and the types of the resources that it stores differently.
+fn compare_rounds(current: &[u8], released: &[u8]) -> String {
+    let [current, released] = [current, released].map(|bytes| StackRound::decode(bytes).unwrap());
+    let lacking = released.calls.iter().filter(|call| current.calls.iter().all(|own| own.name != call.name));
+    let operations: BTreeSet<&String> = lacking.map(|call| &call.operation).collect();
+    let differing = released.put.iter().filter(|resource| !current.put.contains(resource));
+    let types: BTreeSet<&String> = differing.map(|resource| &resource.r#type).collect();
+    format!("a round lacks the calls {operations:?} and differs in the resources {types:?}")
 }
 
 /// How today's call compares with the recorded call.
@@ -65,6 +78,11 @@ fn compare(moment: &Moment, recorded: &ForDocument) -> String {
     };
     if recorded.command.as_ref() == Ok(&command) {
         return "is the same".to_owned();
+    }
+    if let (Command::Call(current), Ok(Command::Call(released))) = (&command, &recorded.command)
+        && recorded.kind == Stack::KIND
+    {
+        return compare_rounds(&current.request, &released.request);
     }
     let Some(((_, current), (_, released))) = request_of(&command).zip(request_of(&envelope.command)) else {
         return format!("{name} differs");

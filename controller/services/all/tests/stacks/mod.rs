@@ -11,6 +11,7 @@ mod like_aws;
 mod networks;
 mod omissions;
 mod operations;
+mod quotas;
 mod recordings;
 mod refactors;
 mod renames;

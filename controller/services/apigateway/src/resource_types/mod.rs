@@ -158,7 +158,7 @@ fn put_http_route(run: &Run<'_>) -> Step {
 fn integration_defaults(run: &Run<'_>) -> Value {
     let others = json!({
         "ConnectionId": "", "CredentialsArn": "", "Description": "", "IntegrationSubtype": "", "TemplateSelectionExpression": "",
-        "TlsConfig": {},
+        "IntegrationMethod": "", "TlsConfig": {},
     });
     run.defaults_of("apigatewayv2:CreateIntegration", "", others)
 }

@@ -165,14 +165,19 @@ fn with_role(records: &Records<'_>, members: &mut Members) -> Result<(), AwsErro
         );
     }
     let namespace = members.get("ServiceNamespace").and_then(Value::as_str).unwrap_or_default();
+    let arn = linked_role(records, namespace);
+    members.entry("RoleARN").or_insert_with(|| json!(arn));
+    Ok(())
+}
+
+/// The ARN of the service-linked role that scales a service's resources.
+pub(crate) fn linked_role(records: &Records<'_>, namespace: &str) -> String {
     let role = ROLES.iter().find(|(name, _)| *name == namespace).map_or(namespace, |(_, role)| role);
     let arn = format!(
         "arn:{{partition}}:iam::{{account}}:role/aws-service-role/{namespace}.application-autoscaling.amazonaws.com/\
          AWSServiceRoleForApplicationAutoScaling_{role}"
     );
-    let arn = records.filling(&[]).text(&arn);
-    members.entry("RoleARN").or_insert_with(|| json!(arn));
-    Ok(())
+    records.filling(&[]).text(&arn)
 }
 
 /// A policy lists all alarms that have it as an action.

@@ -64,8 +64,12 @@ fn put_daemon(run: &Run<'_>) -> Step {
     if !run.changed(SETTINGS) {
         return Ok(());
     }
-    // UpdateDaemon itself gives the absent settings their defaults.
-    call(run, "UpdateDaemon", &run.request(SETTINGS, json!({ "DaemonArn": run.id() })))?;
+    // Without these fields, a leader wouldn't recognize the call of another release, and would start a second deployment.
+    let fixed = json!({
+        "DaemonArn": run.id(), "Critical": true, "DeploymentConfiguration": {}, "EnableECSManagedTags": false,
+        "EnableExecuteCommand": false, "PropagateTags": "NONE",
+    });
+    call(run, "UpdateDaemon", &run.request(SETTINGS, fixed))?;
     await_deployment(run)
 }
 

@@ -1,15 +1,18 @@
 //! `AWS::ECS::ExpressGatewayService`.
 
+use drydock_kit::Origin::Gap;
 use drydock_kit::resources::ingress::{
     DEFAULT_CPU, DEFAULT_HEALTH_CHECK_PATH, DEFAULT_MEMORY, DEFAULT_PORT, DEFAULT_SCALING,
 };
-use drydock_kit::resources::{ResourceType, Run, Step, Wave, capitalized, text};
+use drydock_kit::resources::{ResourceType, Run, Step, Stop, Wave, capitalized, text};
 use drydock_model::task_size::{parse_cpu, parse_memory};
 use drydock_proto::ecs;
 use serde_json::{Value, json};
 
 use super::ecs::{STABLE_MAX_MS, as_json, await_service, call, call_for, is_gone, read, remove, retag, service, tags};
 
+/// The attribute with the ARN of the task definition that [`remove_task_role`] has registered.
+const INTERIM_DEFINITION: &str = "DrydockInterimDefinition";
 /// The properties that an update can change.
 const SETTINGS: &str = "Cpu ExecutionRoleArn HealthCheckPath Memory NetworkConfiguration PrimaryContainer ScalingTarget \
     TaskDefinitionArn TaskRoleArn";
@@ -60,11 +63,36 @@ fn put(run: &Run<'_>) -> Step {
         return await_service(run);
     }
     if run.changed(SETTINGS) {
+        let drops_role =
+            run.changed("TaskRoleArn") && text(run.get("TaskRoleArn")).is_empty() && !run.has("TaskDefinitionArn");
+        if drops_role {
+            remove_task_role(run)?;
+        }
         let request = run.request(SETTINGS, json!({ "ServiceArn": run.id() }));
         call(run, "UpdateExpressGatewayService", &request)?;
+        if drops_role && let Value::String(arn) = run.attribute(INTERIM_DEFINITION) {
+            remove(run, "DeregisterTaskDefinition", json!({ "taskDefinition": arn }))?;
+        }
     }
     retag(run, &run.id().into())?;
     await_service(run)
+}
+
+/// An update copies the service's task definition, and takes an empty role as an absent one. The service therefore first gets a
+/// definition without the role.
+fn remove_task_role(run: &Run<'_>) -> Step {
+    let state = run.query.state;
+    let revision = state.revision(service(run)?.target_key());
+    let current = revision.and_then(|revision| state.definition(&revision.definition)).ok_or_else(|| run.missing())?;
+    let mut copy: ecs::RegisterTaskDefinitionRequest =
+        serde_json::from_value(as_json(&*current.document)).map_err(|error| Stop::failed(Gap, error.to_string()))?;
+    if copy.task_role_arn.take().is_none() {
+        return Ok(());
+    }
+    let name = text(&run.call("ecs:RegisterTaskDefinition", as_json(copy))?);
+    let arn = run.arn("ecs", &format!("task-definition/{name}"));
+    run.set(INTERIM_DEFINITION, arn.as_str());
+    call(run, "UpdateExpressGatewayService", &json!({ "ServiceArn": run.id(), "TaskDefinitionArn": arn })).map(drop)
 }
 
 fn delete(run: &Run<'_>) -> Step {

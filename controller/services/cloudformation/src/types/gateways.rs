@@ -32,7 +32,7 @@ fn gateway_defaults(_: &Run<'_>) -> Value {
         "MaxAlbCount": DEFAULT_BALANCERS_MAX, "NetworkConfiguration": { "InboundSecurityGroup": "" },
         "TestTrafficRules": {}, "WebACLArn": "",
     });
-    json!({ "Configuration": { "HostSharedAlb": balancers }, "DeletionProtection": true, "PropagateTags": "GATEWAY" })
+    json!({ "Configuration": { "HostSharedAlb": balancers } })
 }
 
 fn put_gateway(run: &Run<'_>) -> Step {
@@ -43,7 +43,9 @@ fn put_gateway(run: &Run<'_>) -> Step {
         return Ok(());
     }
     if run.changed(SETTINGS) {
-        let request = run.request(SETTINGS, json!({ "Gateway": run.id() }));
+        // Leaders of different releases recognize each other's calls by their requests, so these fields must stay.
+        let fixed = json!({ "Gateway": run.id(), "DeletionProtection": true, "PropagateTags": "GATEWAY" });
+        let request = run.request(SETTINGS, fixed);
         call(run, "UpdateGateway", &request)?;
         let gateway = describe(run)?;
         if gateway.status() == ecs::GatewayStatus::UpdateFailed {

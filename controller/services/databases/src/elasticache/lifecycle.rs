@@ -12,7 +12,7 @@ use super::nodes::{self, MEMBERS, NODES, NODES_MAX};
 use super::{CLUSTER, GROUP, PARAMETERS};
 use crate::provision::{PASSWORD, Provision, TLS, engine_of, secret_name};
 use crate::resource::{Resource, check_identifier, conflict, invalid, is_on};
-use crate::{engines, parameters};
+use crate::{defaults, engines, parameters};
 
 const SHARDS: &str = "NumNodeGroups";
 const REPLICAS: &str = "ReplicasPerNodeGroup";
@@ -86,10 +86,9 @@ pub(super) fn create(owner: &Resource, apply: &mut Apply<'_>, given: &Members) -
         || text(&given, "ClusterMode") == "enabled"
         || text(&given, PARAMETERS.id).ends_with(".cluster.on")
         || values.iter().any(|(name, value)| name == "cluster-enabled" && value == "yes");
-    let family = if engine.name == "memcached" { &major } else { major.split('.').next().unwrap_or_default() };
     let mut fields = set(json!({
         "EngineVersion": engines::version(engine.name, ""), "Port": engine.port, NODES: 1,
-        PARAMETERS.id: format!("default.{}{family}{}", engine.name, if is_sharded { ".cluster.on" } else { "" }),
+        PARAMETERS.id: defaults::cache_parameter_group(engine.name, &major, is_sharded),
         SHARDS: 1, REPLICAS: number(&given, "NumCacheClusters").saturating_sub(1), "ClusterEnabled": is_sharded && is_group,
     }));
     fields.extend(given);

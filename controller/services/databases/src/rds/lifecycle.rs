@@ -5,12 +5,12 @@ use drydock_kit::managed;
 use drydock_kit::table::rows::{set, some};
 use drydock_kit::table::template::{at, items, text, texts};
 use drydock_kit::table::{Answered, Does, Members};
-use drydock_kit::{Apply, AwsError, refused};
-use serde_json::json;
+use drydock_kit::{Apply, AwsError, SCHEMA_FAIR_STORES, refused};
+use serde_json::{Value, json};
 
 use super::credentials::{SECRET_ARN, change_password};
 use super::server::{MEMBERS, domain};
-use super::{CLUSTER, CLUSTER_PARAMETERS, INSTANCE, OF_CLUSTER, Owner};
+use super::{CLUSTER, CLUSTER_PARAMETERS, DOMAIN_FIELDS, INSTANCE, OF_CLUSTER, Owner};
 use crate::engines;
 use crate::provision::{PASSWORD, Provision, TLS, engine_of, secret_name};
 use crate::resource::{check_identifier, conflict, invalid, is_on};
@@ -97,6 +97,9 @@ impl Owner {
         let old = self.resource.get(apply.state, apply.scope, &given)?;
         self.resource.expect(apply, &old, |status| status != "deleting")?;
         change_log_exports(&old, &mut given);
+        if apply.schema >= SCHEMA_FAIR_STORES {
+            remove_disabled(&old, &mut given);
+        }
         let row = self.resource.write(apply, Does::Change, given)?;
         let row = self.update_master_secret(apply, row, &provision)?;
         for member in items(&row, MEMBERS) {
@@ -250,6 +253,17 @@ fn set_members<'a>(
     let cluster =
         CLUSTER.edit(apply, cluster, json!({ MEMBERS: members.enumerate().map(entry).collect::<Vec<_>>() }))?;
     OF_CLUSTER.refresh(apply, &cluster, false)
+}
+
+/// Makes a request remove the domain and the limit of storage scaling, if it turns them off.
+fn remove_disabled(old: &Members, given: &mut Members) {
+    if given.remove("DisableDomain") == Some(Value::Bool(true)) {
+        given.extend(DOMAIN_FIELDS.map(|field| (field.to_owned(), Value::Null)));
+    }
+    let storage = given.get("AllocatedStorage").or_else(|| old.get("AllocatedStorage"));
+    if storage.is_some() && given.get("MaxAllocatedStorage") == storage {
+        given.insert("MaxAllocatedStorage".to_owned(), Value::Null);
+    }
 }
 
 /// Turns the log types that a request enables and disables into the stored list.

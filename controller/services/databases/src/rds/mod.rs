@@ -333,6 +333,9 @@ const ONE_GROUP: &str = r#"{ "DBSubnetGroup": "{*}" }"#;
 const ONE_SUBSCRIPTION: &str = r#"{ "EventSubscription": "{*}" }"#;
 const ONE_INSTANCE: &str = r#"{ "DBInstance": "{*}" }"#;
 const FORGOTTEN: &[&str] = &["MasterUserPassword", "TdeCredentialPassword", "ApplyImmediately", "DBSecurityGroups"];
+/// The fields that join an instance to an Active Directory domain.
+pub(crate) const DOMAIN_FIELDS: [&str; 6] =
+    ["Domain", "DomainAuthSecretArn", "DomainDnsIps", "DomainFqdn", "DomainIAMRoleName", "DomainOu"];
 const SNAPSHOT_ATTRIBUTES: &str = r#"{ "DBSnapshotAttributesResult": {
     "DBSnapshotIdentifier": "{DBSnapshotIdentifier}", "DBSnapshotAttributes": [{ "AttributeName": "restore", "AttributeValues": [] }]
 } }"#;

@@ -143,7 +143,7 @@ pub(super) fn complete_creation(_: &Leader<'_>, given: &mut Members) -> Result<(
     if text(given, "Region") == "aws-global" {
         given.insert("Region".to_owned(), FIRST_REGION.into());
     }
-    given.entry("ObjectOwnership").or_insert_with(|| "BucketOwnerEnforced".into());
+    given.entry("ObjectOwnership").or_insert_with(|| settings::DEFAULT_OWNERSHIP.into());
     Ok(())
 }
 

@@ -14,7 +14,7 @@ pub(crate) mod object_restrictions;
 mod objects;
 pub mod port;
 pub(crate) mod setting_rules;
-mod settings;
+pub(crate) mod settings;
 pub(crate) mod tagged;
 mod tags;
 mod uploads;

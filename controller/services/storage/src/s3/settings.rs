@@ -19,7 +19,10 @@ const SETTINGS_MAX: usize = 1_000;
 /// Configurations on one page of a list.
 const PAGE_SIZE: usize = 100;
 /// The switches of a public access block.
-const SWITCHES: [&str; 4] = ["BlockPublicAcls", "BlockPublicPolicy", "IgnorePublicAcls", "RestrictPublicBuckets"];
+pub(crate) const SWITCHES: [&str; 4] =
+    ["BlockPublicAcls", "BlockPublicPolicy", "IgnorePublicAcls", "RestrictPublicBuckets"];
+/// The object ownership of a bucket that was given none.
+pub(crate) const DEFAULT_OWNERSHIP: &str = "BucketOwnerEnforced";
 pub(super) const GROUPS: &str = "http://acs.amazonaws.com/groups";
 /// The one member that is set beside a setting's own.
 const SMALLEST: &str = "TransitionDefaultMinimumObjectSize";

@@ -6,7 +6,7 @@
 #   History    names fields that only record that the resource has changed
 #   Implied    names values that mean the same as an absent field
 #   KeptByAws  lists the properties that AWS keeps too, according to its documentation or its published handlers
-#   Gaps       lists the other properties that Drydock doesn't restore
+#   Gaps       lists the other properties that Drydock doesn't restore, each with its reason
 Parameters:
   Version: {Type: String, Default: '1'}
   Password: {Type: String, Default: long-enough-password}
@@ -175,18 +175,17 @@ Cases:
       MonitoringInterval, MonitoringRoleArn, NetworkType, PerformanceInsightsEnabled, PerformanceInsightsKmsKeyId,
       PerformanceInsightsRetentionPeriod, PreferredBackupWindow, PreferredMaintenanceWindow, ServerlessV2ScalingConfiguration,
       StorageType]
-    Gaps: [EnableHttpEndpoint, Port]
   Balancer:
     Values: {MinimumLoadBalancerCapacity: {CapacityUnits: 100}, IpAddressType: dualstack}
-    # Drydock has no update for this.
+    # The pool is only stored, and Drydock lacks ModifyIpPools.
     Gaps: [Ipv4IpamPoolId]
   Bucket:
     Values:
       OwnershipControls: {Rules: [{ObjectOwnership: ObjectWriter}]}
       NotificationConfiguration: {EventBridgeConfiguration: {EventBridgeEnabled: true}}
       BucketEncryption: {ServerSideEncryptionConfiguration: [{ServerSideEncryptionByDefault: {SSEAlgorithm: 'aws:kms'}}]}
-    # No operation undoes a lock or versioning. The other two are deleted, which differs from a new bucket's settings.
-    Gaps: [ObjectLockEnabled, OwnershipControls, PublicAccessBlockConfiguration, VersioningConfiguration]
+    # S3's User Guide says that Object Lock can't be disabled, and that versioning can only be suspended.
+    KeptByAws: [ObjectLockEnabled, VersioningConfiguration]
   Bus:
     Values:
       DeadLetterConfig: {Arn: !GetAtt Dead.Arn}
@@ -198,21 +197,20 @@ Cases:
       PreferredMaintenanceWindow: 'sun:03:00-sun:04:00'
       SnapshotWindow: '01:00-02:00'
       IpDiscovery: ipv6
-    Gaps: [CacheParameterGroupName, PreferredAvailabilityZone, TransitEncryptionEnabled]
+    # ModifyCacheCluster has neither field, and a replacement would empty the cache.
+    Gaps: [PreferredAvailabilityZone, TransitEncryptionEnabled]
   Certificate:
     Values: {CertificateTransparencyLoggingPreference: DISABLED}
-    # Drydock has no update for this.
+    # The certificate is already issued, and no operation changes its method.
     Gaps: [ValidationMethod]
   Clicks:
     With: {ShardCount: !Ref AWS::NoValue}
     Values:
-      ShardCount: 2
+      ShardCount: 5
       DesiredShardLevelMetrics: [IncomingBytes]
       StreamEncryption: {EncryptionType: KMS, KeyId: alias/aws/kinesis}
       StreamModeDetails: {StreamMode: ON_DEMAND}
     Implied: [CurrentMiBps=0, TargetMiBps=0]
-    # The stream keeps its shards.
-    Gaps: [ShardCount, StreamModeDetails]
   ClicksMapping:
     Values: {DestinationConfig: {OnFailure: {Destination: !GetAtt Dead.Arn}}, TumblingWindowInSeconds: 0}
   Cluster:
@@ -240,7 +238,6 @@ Cases:
       LicenseModel, MonitoringInterval, MonitoringRoleArn, MultiAZ, NetworkType, OptionGroupName, PerformanceInsightsKMSKeyId,
       PerformanceInsightsRetentionPeriod, Port, PreferredBackupWindow, PreferredMaintenanceWindow, PromotionTier,
       PubliclyAccessible, StorageThroughput, StorageType, TdeCredentialArn]
-    Gaps: [Domain, DomainAuthSecretArn, DomainFqdn, DomainIAMRoleName, DomainOu, MaxAllocatedStorage]
   DatabaseEvents:
     Values: {EventCategories: [backup]}
   Deployments:
@@ -254,7 +251,7 @@ Cases:
     Values: {Configuration: {MetricTimeZone: Europe/Paris}}
   Discovery:
     Values: {ServiceAttributes: {team: shop}}
-    # Drydock has no update for this.
+    # Drydock's UpdateService keeps the records that a request omits, and its callers may rely on that. AWS's deletes them.
     Gaps: [DnsConfig]
   Endpoint:
     Values:
@@ -269,8 +266,6 @@ Cases:
       ScalingTarget: {MinTaskCount: 0, MaxTaskCount: 3, AutoScalingMetric: AVERAGE_MEMORY, AutoScalingTargetValue: 50}
     History: [createdAt, serviceRevisionArn, taskDefinitionArn, currentDeployment]
     With: {Memory: '1024'}
-    # The update takes an empty role as an absent one.
-    Gaps: [TaskRoleArn]
   FifoQueue:
     Like: SharedQueue
     With: {FifoQueue: true}
@@ -285,6 +280,7 @@ Cases:
       FileSystemPolicy: {Version: '2012-10-17', Statement: [{Effect: Allow, Principal: {AWS: '111122223333'}, Action: 'elasticfilesystem:*', Resource: '*'}]}
       FileSystemProtection: {ReplicationOverwriteProtection: DISABLED}
       ThroughputMode: elastic
+    # The number is only stored, and Drydock's UpdateFileSystem can't remove it.
     Gaps: [ProvisionedThroughputInMibps]
   Firehose:
     Values:
@@ -309,8 +305,8 @@ Cases:
       TerminationPolicies: [OldestInstance]
     Implied: [DefaultInstanceWarmup=-1, DesiredCapacityType=units, MaxHealthyPercentage=-1, MinHealthyPercentage=-1, MaxInstanceLifetime=0,
       CapacityDistributionStrategy=balanced-best-effort]
-    # The group keeps its instances.
-    Gaps: [DesiredCapacity]
+    # The CDK's pull request 5507 removes this property from templates so that deployments leave the capacity untouched.
+    KeptByAws: [DesiredCapacity]
   Forward:
     Values: {Distribution: Random}
   Function:
@@ -340,7 +336,7 @@ Cases:
     Values: {DefaultResult: CONTINUE}
   HttpApi:
     Values: {CorsConfiguration: {AllowOrigins: ['*'], MaxAge: 60}, IpAddressType: dualstack}
-    # Drydock has no update for this.
+    # These belong to a quick creation, and the handler doesn't reset them.
     Gaps: [CredentialsArn, RouteKey]
   HttpAuthorizer:
     Implied: [AuthorizerResultTtlInSeconds=0]
@@ -350,7 +346,6 @@ Cases:
     Values:
       TlsConfig: {ServerNameToVerify: example.com}
       ResponseParameters: {'200': {ResponseParameters: [{Destination: 'overwrite:statuscode', Source: '201'}]}}
-    Gaps: [IntegrationMethod]
   HttpRoute:
     Values: {AuthorizationType: AWS_IAM}
   HttpStage:
@@ -360,11 +355,11 @@ Cases:
     # The stage keeps serving its deployment.
     Gaps: [DeploymentId]
   Hub:
-    # Drydock has no update for this.
+    # The gateway is only recorded, and Drydock lacks ModifyTransitGateway.
     Gaps: [Description, DnsSupport]
   Instance:
     Values: {MetadataOptions: {HttpTokens: required}}
-    # Drydock has no update for this.
+    # Drydock lacks ModifyInstanceMetadataOptions.
     Gaps: [MetadataOptions, MetadataOptions/HttpTokens]
   InterfaceEndpoint:
     Like: Endpoint
@@ -373,8 +368,8 @@ Cases:
   Key:
     Values:
       KeyPolicy: {Version: '2012-10-17', Statement: [{Effect: Allow, Principal: {AWS: '111122223333'}, Action: 'kms:*', Resource: '*'}]}
-    # Drydock has no update for this.
-    Gaps: [MultiRegion]
+    # botocore's CreateKey says that the value can't change. CloudFormation's reference adds that AWS fails such an update.
+    KeptByAws: [MultiRegion]
   Listener:
     Values:
       SslPolicy: ELBSecurityPolicy-TLS13-1-2-2021-06
@@ -382,6 +377,7 @@ Cases:
       ListenerAttributes: [{Key: routing.http.response.server.enabled, Value: 'false'}]
   LogAnomalies:
     Values: {EvaluationFrequency: ONE_HOUR}
+    # UpdateLogAnomalyDetector has no name and no key, and the frequency has no empty value.
     Gaps: [DetectorName, EvaluationFrequency, KmsKeyId]
   LogDelivery:
     Values: {RecordFields: [message]}
@@ -400,13 +396,13 @@ Cases:
       ProvisionedPollerConfig: {MinimumPollers: 2}
   Namespace:
     Values: {Properties: {DnsProperties: {SOA: {TTL: 100}}}}
-    Gaps: [Properties]
+    Implied: [TTL=15]
   Offer:
     Values: {AcceptanceRequired: false, SupportedIpAddressTypes: [ipv6], SupportedRegions: [eu-west-2]}
   OfferBalancer:
     With: {SecurityGroups: [!Ref Group]}
     Values: {EnforceSecurityGroupInboundRulesOnPrivateLinkTraffic: 'off'}
-    # Drydock has no update for this.
+    # Drydock lacks ModifyIpPools. SetSecurityGroups refuses an empty list, and a replacement would change the balancer's address.
     Gaps: [Ipv4IpamPoolId, SecurityGroups]
   OfficeRanges:
     History: [State, Version]
@@ -414,7 +410,7 @@ Cases:
     Values: {State: DISABLED, RoleArn: !GetAtt Role.Arn}
   Outer:
     Values: {Properties: {DnsProperties: {SOA: {TTL: 100}}}}
-    Gaps: [Properties]
+    Implied: [TTL=15]
   Parameter:
     Values: {AllowedPattern: '.*', Tier: Advanced}
   Pipeline:
@@ -444,7 +440,11 @@ Cases:
       PreferredMaintenanceWindow: 'sun:03:00-sun:04:00'
       SnapshotWindow: '01:00-02:00'
       SecurityGroupIds: [!Ref Group]
-    Gaps: [CacheParameterGroupName, NumCacheClusters, NumNodeGroups, TransitEncryptionEnabled]
+      ReplicasPerNodeGroup: 2
+    # The row keeps the number that it was created with. MemberClusters has the nodes.
+    History: [NumCacheClusters]
+    # The group returns to one shard, but keeps the cluster mode and the encryption that its clients rely on.
+    Gaps: [NumNodeGroups, TransitEncryptionEnabled]
   Replicated:
     Values: {KmsKeyId: !GetAtt Key.Arn}
   Repository:
@@ -487,6 +487,7 @@ Cases:
   Role:
     Values: {PermissionsBoundary: 'arn:aws:iam::aws:policy/PowerUserAccess'}
   Runbook:
+    # UpdateDocument refuses a request whose content is unchanged.
     Gaps: [TargetType, VersionName]
   RunbookRuns:
     Values: {ComplianceSeverity: HIGH, Parameters: {a: [b]}, SyncCompliance: MANUAL}
@@ -494,7 +495,6 @@ Cases:
   Scalable:
     Values: {SuspendedState: {DynamicScalingInSuspended: true, ScheduledScalingSuspended: true}}
     History: [ScheduledActionARN]
-    Gaps: [RoleARN]
   Schedule:
     Values: {State: DISABLED, ScheduleExpressionTimezone: Europe/Paris, StartDate: '1971-01-01T00:00:00.000Z'}
   Service:
@@ -521,6 +521,10 @@ Cases:
   Set:
     With: {TaskDefinition: !Ref Idle}
     Values: {Scale: {Unit: PERCENT, Value: 50}}
+  Sharded:
+    Like: Replicas
+    With: {ClusterMode: enabled}
+    Values: {NumNodeGroups: 3, CacheParameterGroupName: !Ref CacheSettings}
   SharedIngress:
     Values: {PropagateTags: NONE}
     History: [status]
@@ -542,13 +546,13 @@ Cases:
       StreamSpecification: {StreamViewType: NEW_IMAGE}
       TableClass: STANDARD_INFREQUENT_ACCESS
     Implied: [TableClass=STANDARD, AttributeName=ttl]
-    # The first two remain as disabled settings. A provisioned table keeps its throughput.
+    # The first two are turned off, but remain as disabled settings. A provisioned table has no default throughput.
     Gaps: [ContributorInsightsSpecification, KinesisStreamSpecification, ProvisionedThroughput]
   Targets:
     Values: {HealthCheckPort: '8080', HealthCheckProtocol: HTTPS, Matcher: {HttpCode: '204'}}
   Team:
     Values: {Path: /team/}
-    # Drydock has no update for this.
+    # The group is only recorded, and Drydock lacks UpdateGroup.
     Gaps: [Path]
   Template:
     History: [CreateTime, Version, VersionNumber, DefaultVersion]
