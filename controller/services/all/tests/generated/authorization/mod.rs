@@ -75,7 +75,11 @@ fn with_names(operation: &str) -> Value {
     let (package, name) = operation.split_once(':').unwrap();
     let fields = NAMES.get(operation).or_else(|| NAMES.get(package)).cloned().unwrap_or_else(|| json!({}));
     match Request::named(&ALL, package, name) {
-        Some(blank) => blank.with_json(fields.to_string().as_bytes()).expect(operation).fields().unwrap(),
+        Some(blank) => blank
+            .with_json(fields.to_string().as_bytes())
+            .unwrap_or_else(|error| panic!("{operation}: {error}"))
+            .fields()
+            .unwrap(),
         None => fields,
     }
 }

@@ -38,7 +38,7 @@ fn built_in_examples() -> Vec<Example> {
             operation: operation.to_owned(),
             request: request.parse().unwrap(),
         };
-        ask(&mut world, operation, &example.request).expect(line);
+        ask(&mut world, operation, &example.request).unwrap_or_else(|error| panic!("{line}: {error}"));
         example
     };
     BUILT_IN.lines().map(example).collect()
