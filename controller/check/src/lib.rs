@@ -33,6 +33,7 @@ pub use drydock_cloudformation::placeholder::is_placeholder;
 pub use drydock_proto::control::{Finding, FindingResource, Verdict};
 pub use locate::locate;
 pub use report::{Draft, Report, Rule, describe, is_failure};
+pub use respects::of_property as respects_of_property;
 pub use workload::{Starter, Workload};
 
 /// A group of rules.

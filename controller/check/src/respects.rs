@@ -8,7 +8,7 @@ use drydock_proto::control::Respect::{self, Configuration, Network, Permissions}
 use crate::{Finding, Rule, network, permissions};
 
 pub(crate) const ALL: &[Respect] = &[Configuration, Permissions, Network];
-/// The other rules may read any property, so every list has [`Configuration`].
+/// The other rules may read any property, so each of these lists has [`Configuration`].
 pub(crate) const OF_NO_MODEL: &[Respect] = &[Configuration];
 pub(crate) const OF_NETWORK: &[Respect] = &[Configuration, Network];
 const OF_PERMISSIONS: &[Respect] = &[Configuration, Permissions];
@@ -58,7 +58,8 @@ pub(crate) fn of_finding(finding: &Finding) -> Respect {
 
 /// The respects that a property can change. An empty path stands for the whole resource, and a property that no list has concerns all
 /// respects of its type.
-pub(crate) fn of_property(type_name: &str, path: &[impl AsRef<str>]) -> &'static [Respect] {
+#[must_use]
+pub fn of_property(type_name: &str, path: &[impl AsRef<str>]) -> &'static [Respect] {
     let (service, kind) = type_name.trim_start_matches("AWS::").split_once("::").unwrap_or_default();
     // The keys inside a policy are IAM's words, and not properties.
     let names = path.iter().map(|name| -> &str { name.as_ref() }).take_while(|name| *name != "Statement");
@@ -67,6 +68,8 @@ pub(crate) fn of_property(type_name: &str, path: &[impl AsRef<str>]) -> &'static
         _ if has("Tags") && WITH_TESTED_TAGS.contains(&service) => OF_PERMISSIONS,
         // A build's environment has its image and its secrets.
         ("CodeBuild", _) => ALL,
+        // No verdict rests on the value of a variable.
+        ("ECS", _) if has("Environment") && has("Value") => &[],
         _ if has("Tags") || has(UNMODELLED) => OF_NO_MODEL,
         _ if has(PERMISSIONS_ONLY) => OF_PERMISSIONS,
         _ if has(NETWORK_ONLY) => OF_NETWORK,

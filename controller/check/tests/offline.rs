@@ -53,6 +53,21 @@ fn a_check_goes_on_after_a_mistake() {
     assert_eq!(verdicts(&deploy(&text).findings()).len(), 2);
 }
 
+#[test]
+fn a_refused_setting_of_a_container_hides_no_other_mistake() {
+    let mistakes = [
+        ("Memory: \"512\"", "Memory: \"8192\"", "8192 memory"),
+        ("Name: http, ContainerPort", "Name: http, HostPort: 80, ContainerPort", "host ports"),
+        ("awslogs-stream-prefix: web", "mode: non-blocking", "awslogs-stream-prefix"),
+        ("FromPort: 8080, ToPort: 8080", "FromPort: 81, ToPort: 81", "ingress rule"),
+        ("ecs-tasks.amazonaws", "ecs.amazonaws", "trust policy"),
+    ];
+    let template = mistakes.iter().fold(SHOP.to_owned(), |template, (right, wrong, _)| template.replace(right, wrong));
+    let failures: Vec<Finding> = deploy(&template).findings().into_iter().filter(is_failure).collect();
+    assert_eq!(failures.len(), mistakes.len(), "{failures:#?}");
+    mistakes.iter().for_each(|(.., words)| assert_says(&failures, words));
+}
+
 /// The JSON pointers of a value and of all values in it, without the insides of functions.
 fn pointers(value: &Value, pointer: String) -> Vec<String> {
     let inner: Vec<(String, &Value)> = match value {

@@ -24,8 +24,12 @@ const NETWORK_TYPES: [&str; 8] =
 pub(super) const ID_BYTES_MIN: usize = 10;
 
 /// Whether a resource of this type changes the resources that it refers to.
-pub(super) fn is_modifier(type_name: &str) -> bool {
-    dry::resource_type(&ALL, type_name).map_or_else(|| catalog::may_be_modifier(type_name), |kind| kind.is_modifier)
+#[must_use]
+pub fn is_modifier(type_name: &str) -> bool {
+    // A scaling policy names a service, but changes only its count.
+    !type_name.starts_with("AWS::ApplicationAutoScaling::")
+        && dry::resource_type(&ALL, type_name)
+            .map_or_else(|| catalog::may_be_modifier(type_name), |kind| kind.is_modifier)
 }
 
 /// The ids of a cluster's resources that the placeholders in its stacks would have changed.

@@ -120,6 +120,11 @@ impl Repairs {
     }
 }
 
+pub(super) fn invent_size(definition: &mut Value) {
+    definition["Cpu"] = INVENTED_CPU.into();
+    definition["Memory"] = INVENTED_MEMORY.into();
+}
+
 pub(crate) fn may_have_invented_size(definition: &TaskDefinition) -> bool {
     definition.cpu() == INVENTED_CPU && definition.memory() == INVENTED_MEMORY
 }
@@ -134,8 +139,7 @@ fn replace_sizes_and_names(type_name: &str, properties: &mut Value) {
                 .iter()
                 .any(|container| is_unknown(&container["Memory"]) || is_unknown(&container["MemoryReservation"]));
         if has_no_size || is_unknown(&properties["Cpu"]) || is_unknown(&properties["Memory"]) {
-            properties["Cpu"] = INVENTED_CPU.into();
-            properties["Memory"] = INVENTED_MEMORY.into();
+            invent_size(properties);
         }
     }
     // Whether the percentages leave room for a deployment depends on the count.

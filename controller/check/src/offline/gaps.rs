@@ -157,7 +157,7 @@ pub(super) fn unknown_values(stack: FindingResource, origin: Origin, names: BTre
         Origin::ParameterStore => ("These values of the Parameter Store aren't known", ""),
         Origin::Secret => ("The values of these secrets aren't known", ""),
         Origin::Attribute => ("Drydock doesn't know these attributes", "Check their spelling."),
-        Origin::Resource => return None,
+        Origin::Resource | Origin::TargetGroup | Origin::Lookup => return None,
     };
     Some(UNKNOWN.not_checked(stack, format!("{start}: {}.", Vec::from_iter(names).join(", "))).fix(fix))
 }

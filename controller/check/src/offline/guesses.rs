@@ -10,6 +10,7 @@ use serde_json::Value;
 use super::Deployment;
 use super::doubts::is_modifier;
 use super::fitting::{Repairs, each_text};
+use super::parts::Part;
 use super::stack::{NESTED_STACK, StackRun};
 use crate::coverage::absent;
 use crate::managed::EXPRESS_TYPE;
@@ -58,8 +59,29 @@ impl Deployment {
 impl StackRun<'_> {
     /// The guesses of the stack, of the resource's conditions, and of the resources that its properties name.
     pub(super) fn guesses(&self, planned: &PlannedResource, properties: &Value) -> Reasons {
-        let mut all = self.nesting.guesses.clone();
+        let mut all = self.inherited_guesses(planned, properties);
         all.extend(self.gaps.guessed.get(&planned.logical_id).map(of_conditions).unwrap_or_default());
+        all
+    }
+
+    /// Whether a refusal may follow from a guess. `part` is the one without which the resource is accepted.
+    pub(super) fn may_be_refused_for_guess(
+        &self,
+        planned: &PlannedResource,
+        properties: &Value,
+        repairs: &Repairs,
+        part: Option<Part>,
+    ) -> bool {
+        let conditions = self.gaps.guessed.get(&planned.logical_id).into_iter().flat_map(|one| &one.guesses);
+        let mut paths = (conditions.map(|guess| &guess.path))
+            .chain(repairs.guesses.iter().map(|(path, _)| path))
+            .chain(repairs.misfits.iter().map(|misfit| &misfit.path));
+        paths.any(|path| part.is_none_or(|part| part.may_depend_on(&planned.r#type, path)))
+            || !self.inherited_guesses(planned, properties).is_empty()
+    }
+
+    fn inherited_guesses(&self, planned: &PlannedResource, properties: &Value) -> Reasons {
+        let mut all = self.nesting.guesses.clone();
         each_text(properties, &mut Vec::new(), &mut |path, text| {
             if self.deployment.doubts.is_registered(text) {
                 all.extend(self.deployment.doubts.inherited(text, of_property(&planned.r#type, path)));
@@ -77,16 +99,17 @@ impl StackRun<'_> {
         unknown.chain(misfits).flat_map(|(path, source)| reasons(of_property(&planned.r#type, path), &source)).collect()
     }
 
-    /// What a refused resource lacks. `created` has the properties that it has got.
-    pub(super) fn lacks(&self, planned: &PlannedResource, wanted: &Value, created: &str, refusal: &str) -> Reasons {
+    /// What a resource lacks because of a refusal.
+    pub(super) fn lacks(&self, planned: &PlannedResource, part: Option<Part>, refusal: &str) -> Reasons {
         let source = self.deployment.source_of_text(refusal);
         let source = source.unwrap_or_else(|| format!("the settings of {} that were refused", planned.logical_id));
-        let created: Value = created.parse().unwrap_or_default();
-        let names = wanted.as_object().into_iter().flat_map(|properties| properties.keys());
-        let dropped = names.filter(|name| created.get(name.as_str()).is_none());
-        let lacks: Reasons = dropped.flat_map(|name| reasons(of_property(&planned.r#type, &[name]), &source)).collect();
-        // A handler that has stopped halfway doesn't say which properties it hasn't reached.
-        if lacks.is_empty() { reasons(of_property(&planned.r#type, WHOLE), &source) } else { lacks }
+        match part {
+            Some(part) => {
+                part.paths().iter().flat_map(|path| reasons(of_property(&planned.r#type, path), &source)).collect()
+            }
+            // A handler that has stopped halfway doesn't say which properties it hasn't reached.
+            None => reasons(of_property(&planned.r#type, WHOLE), &source),
+        }
     }
 
     /// Notes the services that the stack declares but lacks, and the stacks that may have further services.

@@ -18,11 +18,26 @@ pub(super) enum Origin {
     Attribute,
     /// A resource that wasn't created, which has a finding of its own.
     Resource,
+    /// A target group that a template names by its ARN.
+    TargetGroup,
+    /// An answer to a CDK app's lookup, which is already part of its templates.
+    Lookup,
+}
+
+/// What a project knows about the values from outside its templates.
+#[derive(Debug, Clone, Default)]
+pub struct Outside {
+    /// The values that the user has set, by their sources, such as `import.NAME` and `ssm.NAME`.
+    pub given: BTreeMap<String, String>,
+    /// The placeholders that the templates contain, each with the source that it stands for.
+    pub invented: BTreeMap<String, String>,
 }
 
 /// The placeholders that a deployment has given out.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Unknowns {
+    /// See [`Outside::given`].
+    given: BTreeMap<String, String>,
     /// By [`placeholder::source`].
     names: RefCell<BTreeMap<String, (Origin, String)>>,
     /// Those of the stack that is being deployed.
@@ -31,6 +46,14 @@ pub(super) struct Unknowns {
 
 impl Unknowns {
     pub(super) fn invent(&self, origin: Origin, name: &str) -> String {
+        let source = match origin {
+            Origin::Import => Some(format!("import.{name}")),
+            Origin::ParameterStore => Some(format!("ssm.{name}")),
+            _ => None,
+        };
+        if let Some(value) = source.and_then(|source| self.given.get(&source)) {
+            return value.clone();
+        }
         let value = placeholder::of(&format!("{origin:?} {name}"));
         let source = placeholder::source(&value).map(|source| (source.to_owned(), (origin, name.to_owned())));
         self.names.borrow_mut().extend(source);
@@ -45,6 +68,15 @@ impl Unknowns {
 }
 
 impl Deployment {
+    /// Takes these facts into account for the stacks that are deployed later.
+    pub fn learn(&mut self, outside: &Outside) {
+        self.unknowns.given.clone_from(&outside.given);
+        for (text, name) in &outside.invented {
+            let entry = placeholder::source(text).map(|source| (source.to_owned(), (Origin::Lookup, name.clone())));
+            self.unknowns.names.get_mut().extend(entry);
+        }
+    }
+
     /// The fact that the first placeholder in a text stands for, such as `the import vpc`.
     pub(crate) fn source_of_text(&self, text: &str) -> Option<String> {
         let names = self.unknowns.names.borrow();
@@ -56,6 +88,8 @@ impl Deployment {
             Origin::Secret => format!("the value of the secret {name}"),
             Origin::Attribute => format!("the attribute {name}"),
             Origin::Resource => format!("{name}, which wasn't created"),
+            Origin::TargetGroup => format!("the target group {}", name.split('/').nth(1).unwrap_or(name)),
+            Origin::Lookup => format!("the result of {name}"),
         })
     }
 

@@ -4,12 +4,14 @@
 //! doesn't say becomes a placeholder. The deployment keeps track of what it therefore doesn't know, and a finding that rests on such a
 //! gap is only *not checked*.
 
+mod balancers;
 mod doubts;
 mod fitting;
 mod gaps;
 mod guesses;
 mod keys;
 mod names;
+mod parts;
 mod refusals;
 mod resource;
 mod scope;
@@ -18,6 +20,7 @@ mod stack;
 
 use std::collections::BTreeMap;
 
+pub use doubts::is_modifier;
 pub(crate) use doubts::{Doubts, changed_by_placeholders};
 use drydock_cloudformation::Outline;
 use drydock_kit::{AwsError, Millis, MockKeyring, Query, Scope, State};
@@ -25,6 +28,7 @@ use drydock_proto::control::ServiceCoverage;
 pub(crate) use fitting::may_have_invented_size;
 pub use gaps::refusal_findings;
 pub(crate) use gaps::{RULES, UNKNOWN, UNSUPPORTED};
+pub use keys::Outside;
 pub use names::Names;
 pub use refusals::Blame;
 pub use scope::{doubt_if_avoided, likely_scope, other_scopes};

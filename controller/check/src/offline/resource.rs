@@ -6,17 +6,19 @@ use drydock_cloudformation::proto::state::{PlannedResource, StackResource};
 use drydock_cloudformation::{Likeness, resolve};
 use drydock_kit::Origin;
 use drydock_kit::Outcome;
-use drydock_kit::resources::{ResourceType, entries, text};
+use drydock_kit::resources::{Failure, ResourceType, entries, text};
 use drydock_model::arn::{Resource, short_name};
 use drydock_proto::control::Respect;
 use drydock_proto::ecs::CreateClusterRequest;
 use drydock_requests::Request;
 use drydock_services::ALL;
+use drydock_words::findings::SERVICE;
 use serde_json::Value;
 
 use super::doubts::is_modifier;
 use super::fitting::{DEFINITION_TYPES, Repairs, texts};
 use super::guesses::{WHOLE, of_absence};
+use super::parts::{Part, Remainder};
 use super::refusals::{self, Blame};
 use super::stack::{self, NESTED_STACK, Nesting, StackRun};
 use super::{Stack, gaps};
@@ -28,14 +30,6 @@ use crate::respects::{self, Reasons, reasons};
 const DEPTH_MAX: usize = 4;
 /// Further nested stacks aren't checked once a deployment has this many stacks.
 const STACKS_MAX: usize = 200;
-/// Properties without which a resource is still worth examining. Leaving one out takes away needs, and never adds any. A property comes
-/// after those that it requires.
-const DISPENSABLE: &str = "CapacityProviderStrategy GatewayConnectors LoadBalancers Role HealthCheckGracePeriodSeconds ServiceRegistries ServiceConnectConfiguration \
-    CapacityProviders DefaultCapacityProviderStrategy DeploymentConfiguration VolumeConfigurations \
-    VpcLatticeConfigurations PlacementConstraints PlacementStrategies Configuration ClusterSettings ServiceConnectDefaults \
-    EnableFaultInjection ProxyConfiguration InferenceAccelerators IpAddressType MutualAuthentication SslPolicy Transforms \
-    HealthCheckPath Matcher PermissionsBoundary KmsKeyId LogGroupClass DBParameterGroupName DBClusterParameterGroupName \
-    AlarmActions OKActions InsufficientDataActions Tags";
 /// The types that are worth examining in an unknown VPC, each with the property that names the VPC.
 const IN_ANY_VPC: [(&str, &str); 3] = [
     ("AWS::EC2::SecurityGroup", "VpcId"),
@@ -61,6 +55,12 @@ struct Resolved {
     properties: Value,
     /// The texts that came from secrets and NoEcho parameters.
     secrets: Vec<String>,
+}
+
+impl Resolved {
+    fn masked(&self, message: &str) -> String {
+        self.secrets.iter().fold(message.to_owned(), |message, secret| message.replace(secret, "****"))
+    }
 }
 
 impl StackRun<'_> {
@@ -121,32 +121,34 @@ impl StackRun<'_> {
             if self.use_stand_ins(planned, &mut fitted, is_last_chance) {
                 self.premature.remove(&planned.logical_id);
             }
+            let is_waiting_service = kind.name == SERVICE && is_last_chance;
+            let balancers = if is_waiting_service { self.deployment.lend_balancers(&fitted) } else { Vec::new() };
+            if !balancers.is_empty() {
+                self.premature.remove(&planned.logical_id);
+            }
             let before = self.deployment.state.clone();
             let mut creation = self.run_handler(planned, kind, &fitted);
             if let Some(refusal) = creation.refusal.take() {
-                let message =
-                    secrets.iter().fold(refusal.message.clone(), |message, secret| message.replace(secret, "****"));
                 if !is_last_chance {
                     self.deployment.state = before;
                     if matches!(refusal.origin, Some(Origin::Missing(_))) && !is_guessed {
+                        let message = resolved.masked(&refusal.message);
                         self.premature
                             .insert(planned.logical_id.clone(), Premature { message, done: self.history.len() });
                     }
                     return Progress::Postponed;
                 }
-                let blame = match refusals::blame(&self.deployment.doubts, kind.name, &fitted, &refusal) {
-                    Blame::Template if is_guessed || !lacks.is_empty() => Blame::Unknown,
-                    blame => blame,
-                };
-
-                self.refuse_with_fix(named, blame, &message, gaps::fix_for(kind.name, refusal.origin.as_ref()));
-                if creation.resource.physical_id.is_empty() {
-                    creation = self.create_in_part(planned, kind, &fitted).unwrap_or(creation);
+                let mut refused = Vec::new();
+                if creation.resource.physical_id.is_empty()
+                    && let Some(remainder) = self.create_in_part(planned, kind, &fitted)
+                {
+                    Remainder { creation, refused } = remainder;
                 }
-                lacks.extend(self.lacks(planned, &fitted, &creation.resource.properties, &message));
+                lacks.extend(self.report_refusals(planned, resolved, &fitted, &repairs, &refusal, &refused));
             } else if let Some(first_turn) = self.premature.remove(&planned.logical_id) {
                 self.note_race(planned, kind, &fitted, first_turn);
             }
+            self.deployment.remove_balancers(&balancers);
             resource = Some(creation.resource).filter(|resource| !resource.physical_id.is_empty());
         } else if repairs.misfits.is_empty() {
             self.refuse(named, Blame::Unknown, "A required property isn't known");
@@ -166,6 +168,37 @@ impl StackRun<'_> {
             self.keep(resource, &lacks, &guesses);
         }
         Progress::Done
+    }
+
+    /// Reports a resource's first refusal, and those that it has hidden. Returns what the resource lacks.
+    fn report_refusals(
+        &mut self,
+        planned: &PlannedResource,
+        resolved: &Resolved,
+        fitted: &Value,
+        repairs: &Repairs,
+        first: &Failure,
+        refused: &[(Part, Failure)],
+    ) -> Reasons {
+        let culprit = refused.iter().find(|(_, refusal)| refusal == first).map(|(part, _)| *part);
+        // A property of the resource itself may only be refused because an earlier one was left out.
+        let hidden = refused.iter().filter(|(part, refusal)| matches!(part, Part::Settings(_)) && refusal != first);
+        let has_unknown_parts = !self.unknown_parts(planned, repairs).is_empty();
+        for (part, refusal) in hidden.map(|(part, refusal)| (Some(*part), refusal)).chain([(culprit, first)]) {
+            let is_guessed =
+                has_unknown_parts || self.may_be_refused_for_guess(planned, &resolved.properties, repairs, part);
+            let blame = match refusals::blame(&self.deployment.doubts, &planned.r#type, fitted, refusal, part) {
+                Blame::Template if is_guessed => Blame::Unknown,
+                blame => blame,
+            };
+            let named = self.named(&planned.logical_id, &planned.r#type);
+            let fix = gaps::fix_for(&planned.r#type, refusal.origin.as_ref());
+            self.refuse_with_fix(named, blame, &resolved.masked(&refusal.message), fix);
+        }
+        if refused.is_empty() {
+            return self.lacks(planned, None, &first.message);
+        }
+        refused.iter().flat_map(|(part, _)| self.lacks(planned, Some(*part), &first.message)).collect()
     }
 
     /// The properties that AWS may know although Drydock doesn't, and the ports and names that aren't known.
@@ -209,36 +242,17 @@ impl StackRun<'_> {
         Ok(Resolved { properties, secrets })
     }
 
-    fn run_handler(&mut self, planned: &PlannedResource, kind: &ResourceType, properties: &Value) -> Creation {
-        dry::create(self.deployment, &self.outline.id, &planned.logical_id, kind, properties)
-    }
-
-    /// Creates a refused resource with as many of its dispensable properties as are accepted.
-    fn create_in_part(
+    pub(super) fn run_handler(
         &mut self,
         planned: &PlannedResource,
         kind: &ResourceType,
         properties: &Value,
-    ) -> Option<Creation> {
-        let mut accepted = properties.as_object()?.clone();
-        // Without its strategy, the service would move to EC2.
-        if text(&properties["CapacityProviderStrategy"][0]["CapacityProvider"]).starts_with("FARGATE") {
-            accepted.insert("LaunchType".to_owned(), "FARGATE".into());
-        }
-        let removed: Vec<_> = DISPENSABLE.split_whitespace().filter_map(|name| accepted.remove_entry(name)).collect();
-        for (name, value) in removed {
-            accepted.insert(name.clone(), value);
-            let before = self.deployment.state.clone();
-            if self.run_handler(planned, kind, &accepted.clone().into()).resource.physical_id.is_empty() {
-                accepted.remove(&name);
-            }
-            self.deployment.state = before;
-        }
-        Some(self.run_handler(planned, kind, &accepted.into()))
+    ) -> Creation {
+        dry::create(self.deployment, &self.outline.id, &planned.logical_id, kind, properties)
     }
 
-    /// Replaces a zone, a VPC or a cluster from outside the templates. The services accept unknown subnets, groups and roles as they are.
-    /// Returns whether the resource has a stand-in for its VPC or its cluster.
+    /// Replaces a zone, a VPC, a target group or a cluster from outside the templates. The services accept unknown subnets, groups and roles as they are.
+    /// Returns whether the resource has a stand-in for one of the last three.
     fn use_stand_ins(&mut self, planned: &PlannedResource, properties: &mut Value, is_last_chance: bool) -> bool {
         if let Some(Value::String(zone)) = properties.get_mut("AvailabilityZone")
             && crate::is_placeholder(zone)
@@ -258,12 +272,15 @@ impl StackRun<'_> {
                 self.deployment.doubts.mark_stand_in(vpc, &source);
             }
         }
+        if planned.r#type == SERVICE && is_last_chance {
+            let groups = self.deployment.replace_target_groups(properties);
+            outside.extend(groups.iter().map(|arn| format!("The target group {arn} isn't part of the template.")));
+        }
         // Until its last chance, a service may only be ahead of a cluster that it names by a plain text.
         let is_managed_provider = planned.r#type == PROVIDER_TYPE && properties["ManagedInstancesProvider"].is_object();
         let cluster_property = if is_managed_provider { "ClusterName" } else { "Cluster" };
         let cluster = properties[cluster_property].as_str().unwrap_or("default");
-        let is_in_cluster =
-            is_managed_provider || matches!(planned.r#type.as_str(), "AWS::ECS::Service" | EXPRESS_TYPE);
+        let is_in_cluster = is_managed_provider || matches!(planned.r#type.as_str(), SERVICE | EXPRESS_TYPE);
         if is_in_cluster && is_last_chance && self.deployment.query().cluster(Some(cluster)).is_err() {
             let name = short_name(cluster).to_owned();
             let request = CreateClusterRequest {

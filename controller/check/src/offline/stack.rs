@@ -127,9 +127,12 @@ impl StackRun<'_> {
     }
 
     pub(super) fn refuse(&mut self, resource: FindingResource, blame: Blame, message: &str) {
+        let is_guessed = !self.nesting.guesses.is_empty() || self.gaps.guessed.contains_key(&resource.logical_id);
+        let blame = if is_guessed && blame == Blame::Template { Blame::Unknown } else { blame };
         self.refuse_with_fix(resource, blame, message, None);
     }
 
+    /// Unlike [`Self::refuse`], this takes the blame as it is.
     pub(super) fn refuse_with_fix(
         &mut self,
         resource: FindingResource,
@@ -137,8 +140,6 @@ impl StackRun<'_> {
         message: &str,
         fix: Option<&str>,
     ) {
-        let is_guessed = !self.nesting.guesses.is_empty() || self.gaps.guessed.contains_key(&resource.logical_id);
-        let blame = if is_guessed && blame == Blame::Template { Blame::Unknown } else { blame };
         if blame == Blame::Quota {
             self.deployment.report.add(gaps::above_quota(resource.clone()));
         }

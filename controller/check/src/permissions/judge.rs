@@ -141,6 +141,8 @@ impl Judge<'_, '_> {
 
     fn of_role(&self, role: &RolePolicies, action: &str) -> Option<(FindingResource, Problem)> {
         let is_policy_unknown = match &self.guard.resource {
+            // The resource policies of CloudWatch Logs apply only to AWS's services.
+            Some(resource) if resource.resource_type == "AWS::Logs::LogGroup" => false,
             Some(resource) => self.account.is_incomplete(&resource.id, Respect::Permissions),
             // Other resources of the account rarely grant anything to a role that their owner doesn't know.
             None => {
