@@ -5,8 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use drydock_client::load::account::{Resource, adapt_definition, adapt_service, is_on_fargate};
 use drydock_model::capacity::is_fargate;
-use drydock_model::deployment::strategy;
-use drydock_proto::ecs::{CpuArchitecture, CreateServiceRequest, DeploymentStrategy};
+use drydock_proto::ecs::CpuArchitecture;
 use drydock_simulator::rehearsal::scenario::{InstanceGroup, Scenario, Serves};
 use drydock_simulator::rehearsal::{ARCHITECTURE, ARM64, Materials, complete_providers, request_of, scope};
 
@@ -26,7 +25,7 @@ pub(super) fn adapt(scenario: &mut Scenario, materials: &mut Materials, live: Op
         drop_hardware_needs(scenario, materials);
     }
     connectors::replace(scenario, materials);
-    services(scenario, materials, is_on_aws);
+    services(scenario, materials);
     complete_providers(scenario, materials);
     let uses_fargate = scenario.services.iter().any(|service| is_on_fargate(&request_of(service, materials)));
     // On AWS, Fargate has room beside a cluster's own instances.
@@ -51,7 +50,7 @@ pub(super) fn adapt(scenario: &mut Scenario, materials: &mut Materials, live: Op
     }
 }
 
-fn services(scenario: &mut Scenario, materials: &mut Materials, is_on_aws: bool) {
+fn services(scenario: &mut Scenario, materials: &mut Materials) {
     let alarms: Vec<_> = scenario
         .services
         .iter()
@@ -76,21 +75,8 @@ fn services(scenario: &mut Scenario, materials: &mut Materials, is_on_aws: bool)
         let of_file = service.file.as_ref().and_then(|file| materials.services.get_mut(file));
         let Some(request) = service.request.as_mut().or(of_file) else { continue };
         let changes = adapt_service(request, &mut exists);
-        if is_on_aws {
-            drop_idle_bake_time(request);
-        }
         let name = service.name.as_deref().unwrap_or(request.service_name());
         materials.notes.extend(changes.iter().map(|change| format!("service {name}: {}", change.text)));
-    }
-}
-
-/// A rolling deployment bakes only while alarms watch it, and CreateService refuses a bake time without them.
-fn drop_idle_bake_time(request: &mut CreateServiceRequest) {
-    if let Some(configuration) = &mut request.deployment_configuration
-        && strategy(configuration) == DeploymentStrategy::Rolling
-        && !configuration.alarms.as_ref().is_some_and(|alarms| alarms.enable())
-    {
-        configuration.bake_time_in_minutes = None;
     }
 }
 

@@ -168,11 +168,7 @@ fn members_belong_to_strategies_and_services() {
             replica,
             "canaryConfiguration is only valid when the deployment strategy is CANARY.",
         ),
-        (
-            r#"{"bakeTimeInMinutes": 5}"#.to_owned(),
-            replica,
-            "bakeTimeInMinutes is not valid when the deployment strategy is ROLLING.",
-        ),
+        (r#"{"bakeTimeInMinutes": 5}"#.to_owned(), replica, "ok"),
         (r#"{"bakeTimeInMinutes": 0}"#.to_owned(), replica, "ok"),
         (hooks.to_owned(), replica, "lifecycleHooks are not valid when the deployment strategy is ROLLING."),
         (early(80, 80), replica, "ok"),

@@ -4,6 +4,7 @@
 
 use drydock_model::arn::Scope;
 use drydock_model::capacity::Serves;
+use drydock_model::requests::deployment_configuration::has_idle_bake_time;
 use drydock_model::resources::Available;
 use drydock_model::status::{ContainerStatus, HealthStatus, StopCode, TaskStatus};
 use drydock_proto::{ecs, logs, secretsmanager as sm, ssm};
@@ -431,6 +432,11 @@ impl Command {
             }
             Self::Call(call) => state.other_services().map_or(SCHEMA_CALLS, |services| services.since(&call.operation)),
             Self::CreateTaskSet(request) if !request.service_registries.is_empty() => SCHEMA_STRICTER,
+            Self::CreateService(request)
+                if request.deployment_configuration.as_ref().is_some_and(has_idle_bake_time) =>
+            {
+                SCHEMA_FAIR_STORES
+            }
             Self::ForDocument(call) => {
                 call.command.as_ref().map_or(0, |command| command.since(state)).max(SCHEMA_STRICTER)
             }

@@ -94,10 +94,6 @@ pub fn check_whole(whole: &DeploymentConfiguration, service: Deployed) -> Result
     if whole.canary_configuration.is_some() && strategy != DeploymentStrategy::Canary {
         return refuse("canaryConfiguration is only valid when the deployment strategy is CANARY.");
     }
-    let has_alarms = whole.alarms.as_ref().is_some_and(|alarms| alarms.enable());
-    if rolling && !has_alarms && whole.bake_time_in_minutes.is_some_and(|minutes| minutes > 0) {
-        return refuse("bakeTimeInMinutes is not valid when the deployment strategy is ROLLING.");
-    }
     if rolling && whole.lifecycle_hooks.as_ref().is_some_and(|list| !list.items.is_empty()) {
         return refuse("lifecycleHooks are not valid when the deployment strategy is ROLLING.");
     }
@@ -110,6 +106,26 @@ pub fn check_whole(whole: &DeploymentConfiguration, service: Deployed) -> Result
         }
         _ => Ok(()),
     }
+}
+
+/// Whether a bake time has no effect, because a rolling deployment bakes only while alarms watch it.
+#[must_use]
+pub fn has_idle_bake_time(whole: &DeploymentConfiguration) -> bool {
+    strategy(whole) == DeploymentStrategy::Rolling
+        && !whole.alarms.as_ref().is_some_and(|alarms| alarms.enable())
+        && whole.bake_time_in_minutes() > 0
+}
+
+/// The rule of the log's schemas up to 7. AWS accepts such a bake time.
+///
+/// # Errors
+/// `InvalidParameterException`.
+pub fn check_no_idle_bake_time(whole: &DeploymentConfiguration) -> Result<(), AwsError> {
+    if has_idle_bake_time(whole) {
+        let text = "bakeTimeInMinutes is not valid when the deployment strategy is ROLLING.";
+        return Err(AwsError::invalid_parameter(crate::error::Origin::Gap, text));
+    }
+    Ok(())
 }
 
 fn check_minutes(name: &str, minutes: Option<i32>) -> Result<(), AwsError> {

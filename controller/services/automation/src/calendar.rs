@@ -93,14 +93,25 @@ fn cron(text: &str) -> Option<Cron> {
     if (days == "?") == (weekdays == "?") || !text.is_ascii() || text.contains(['+', '@']) {
         return None;
     }
+    let weekdays = abbreviated(weekdays);
     let months = (1..)
         .zip(MONTHS)
-        .fold(months.to_owned(), |field, (number, name): (u8, _)| field.replace(name, &number.to_string()));
+        .fold(abbreviated(months), |field, (number, name): (u8, _)| field.replace(name, &number.to_string()));
     let [minutes, hours, days, months] =
         [(minutes, 0, 59), (hours, 0, 23), (days, 1, 31), (&months, 1, 12)].map(unwrapped);
-    let weekdays = if weekdays == "L" { "7" } else { weekdays };
+    let weekdays = if weekdays == "L" { "7" } else { &weekdays };
     let parser = CronParser::builder().alternative_weekdays(true).sloppy_ranges(true).build();
     parser.parse(&format!("{seconds} {minutes} {hours} {days} {months} {weekdays} {years}")).ok()
+}
+
+/// Public stacks run on AWS with `THUR`, so only three letters of the name at the end of an item count. `FRIL` is the last Friday.
+fn abbreviated(field: &str) -> String {
+    let shortened = |item: &str| {
+        let start = item.trim_end_matches(|letter: char| letter.is_ascii_alphabetic()).len();
+        let is_long = item.len() > start + 3 && &item[start + 3..] != "L";
+        if is_long { item[..start + 3].to_owned() } else { item.to_owned() }
+    };
+    field.split(',').map(shortened).collect::<Vec<_>>().join(",")
 }
 
 /// Spells out the ranges that wrap around, such as the hours `22-2`.

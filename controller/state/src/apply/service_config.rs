@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use drydock_model::deployment::strategy;
 use drydock_model::error::AwsError;
-use drydock_model::requests::deployment_configuration::{Deployed, check_whole};
+use drydock_model::requests::deployment_configuration::{Deployed, check_no_idle_bake_time, check_whole};
 use drydock_model::requests::services::{MAXIMUM_PERCENT, MINIMUM_HEALTHY_PERCENT, check_percents};
 use drydock_model::requests::{check_network_mode, daemon, settled_network};
 use drydock_model::resources::needs;
@@ -15,7 +15,7 @@ use drydock_proto::ecs;
 use super::Apply;
 use super::stored_only::check_volumes_are_available;
 use crate::capacity::{Capacity, normalised};
-use crate::command::SCHEMA_ACCOUNTS;
+use crate::command::{SCHEMA_ACCOUNTS, SCHEMA_FAIR_STORES};
 use crate::key::ClusterId;
 use crate::row::{DefinitionRow, RevisionRow, ServiceRow, TaskLaunch};
 
@@ -190,6 +190,9 @@ impl Config {
                 )?;
             }
             check_whole(&deployment, Deployed { daemon: is_daemon, by_ecs: true })?;
+            if apply.schema < SCHEMA_FAIR_STORES {
+                check_no_idle_bake_time(&deployment)?;
+            }
             document.deployment_configuration = Some(deployment);
         }
         merge_update(&mut document, request);
