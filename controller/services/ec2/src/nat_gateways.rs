@@ -173,6 +173,8 @@ pub(super) fn describe_nat_gateways(
 ) -> Result<DescribeNatGatewaysResult, AwsError> {
     let mut all = nat_gateways(query.state, query.scope);
     all.retain(|one| is_shown(one, query.now));
+    // Terraform's provider reads a gateway's address only if it knows the mode.
+    all.iter_mut().for_each(|one| one.set_availability_mode(AvailabilityMode::Zonal));
     let (nat_gateways, next_token) = find(query, all, ask!(request, nat_gateway_ids, "NatGatewayIds", filter))?;
     Ok(DescribeNatGatewaysResult { nat_gateways, next_token })
 }
