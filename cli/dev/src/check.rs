@@ -4,15 +4,20 @@ use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
+use drydock_check::offline::Outside;
 use drydock_client::client::Kind;
 use drydock_client::context::Context;
 use drydock_client::failure::Failure;
 use drydock_client::output::Screen;
 use drydock_commands::check::{self, Arguments};
+use drydock_kit::resources::text;
 use drydock_local::projects::state;
 use drydock_project::init::plan_for_check;
 use drydock_project::plan::{Account, Part, Plan, Stack};
-use drydock_proto::control::{CheckRequest, CheckResponse, FindingResource, LocalProject, PutLocalProjectRequest};
+use drydock_proto::control::{
+    CheckRequest, CheckResponse, FindingResource, LocalProject, ProjectFacts, PutLocalProjectRequest,
+};
+use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::stack::{self, Site};
@@ -33,6 +38,9 @@ impl<'a> Examination<'a> {
     pub fn prepare(arguments: &'a Arguments, region: Option<&str>, screen: &Screen) -> Result<Self, Failure> {
         let mut plan = plan_for_check(arguments.paths())?;
         plan.notes.iter().for_each(|note| screen.note(&format!("note: {note}")));
+        if let Some(name) = arguments.stack() {
+            choose_stack(&mut plan.parts, name)?;
+        }
         plan.account.id = arguments.account_id().map(str::to_owned).or(plan.account.id);
         plan.account.region = region.map(str::to_owned).or(plan.account.region);
         let folder = tempfile::Builder::new().prefix("drydock-").permissions(Permissions::from_mode(0o700)).tempdir();
@@ -74,6 +82,14 @@ impl<'a> Examination<'a> {
                 None => modules.push(part.clone()),
             }
         }
+        let outside = outside(&self.plan.account, &site.facts.take());
+        for wanted in &mut templates {
+            for name in &wanted.declared {
+                if let Some(value) = outside.given.get(&format!("parameter.{name}")) {
+                    wanted.parameters.entry(name.clone()).or_insert_with(|| value.clone());
+                }
+            }
+        }
         self.arguments.give_inputs(&mut templates)?;
 
         let mut response = CheckResponse::default();
@@ -82,7 +98,7 @@ impl<'a> Examination<'a> {
         }
         if !templates.is_empty() {
             let Account { id, region, .. } = &self.plan.account;
-            add(&mut response, check::examine_templates(&templates, id.as_deref(), region.as_deref())?);
+            add(&mut response, check::examine_templates(&templates, id.as_deref(), region.as_deref(), &outside)?);
         }
         let in_findings =
             response.findings.iter_mut().flat_map(|finding| finding.resource.iter_mut().chain(&mut finding.affected));
@@ -110,6 +126,37 @@ impl<'a> Examination<'a> {
             (file, resource.line) = origin.unwrap_or_default();
         }
         resource.file = relative(&file).display().to_string();
+    }
+}
+
+/// Applies `--stack`. A project's stack needs the stacks before it, and any other name is for the last stack.
+fn choose_stack(parts: &mut Vec<Part>, name: &str) -> Result<(), Failure> {
+    if let Some(position) = parts.iter().position(|part| part.name.as_deref() == Some(name)) {
+        parts.truncate(position + 1);
+        return Ok(());
+    }
+    match parts.last_mut() {
+        Some(Part { stack: Stack::Cdk(app), .. }) => app.stack = Some(name.to_owned()),
+        Some(Part { stack: Stack::CloudFormation(_) | Stack::Converted(_), name: own }) => {
+            check::check_stack_name(name)?;
+            *own = Some(name.to_owned());
+        }
+        _ => return Err(Failure::Usage(format!("the project has no stack {name}. Give a root module by its path"))),
+    }
+    Ok(())
+}
+
+/// A value of `drydock.yaml` as a template gets it. A list counts as its items with commas between them.
+pub(crate) fn plain(value: &Value) -> String {
+    value.as_array().map_or_else(|| text(value), |all| all.iter().map(text).collect::<Vec<_>>().join(","))
+}
+
+/// The project's `values`, and the placeholders that a CDK app's lookups have got.
+fn outside(account: &Account, facts: &ProjectFacts) -> Outside {
+    let invented = facts.doubts.iter().flat_map(|one| one.ids.iter().map(|id| (id.clone(), one.source.clone())));
+    Outside {
+        given: account.values.iter().map(|(source, value)| (source.clone(), plain(value))).collect(),
+        invented: invented.collect(),
     }
 }
 
@@ -141,5 +188,102 @@ fn add(all: &mut CheckResponse, more: CheckResponse) {
         let sum = all.coverage.get_or_insert_default();
         sum.services.extend(coverage.services);
         sum.assumptions.extend(coverage.assumptions);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::Parser;
+    use drydock_client::client::Client;
+    use drydock_client::output::Format;
+    use drydock_project::plan::{Cdk, Terraform};
+
+    use super::*;
+
+    const TASK: &str = r#"{
+  "family": "web", "networkMode": "awsvpc", "requiresCompatibilities": ["FARGATE"],
+  "cpu": "256", "memory": "512",
+  "executionRoleArn": "${ROLE}",
+  "containerDefinitions": [
+    { "name": "web", "image": "<IMAGE>",
+      "readonlyRootFilesystem": false,
+      "portMappings": [{ "containerPort": 8080,
+        "hostPort": 8080 }],
+      "logConfiguration": { "logDriver": "awslogs", "options": { "awslogs-group": "a", "awslogs-region": "us-east-1", "awslogs-stream-prefix": "a" } } }]
+}"#;
+    const SERVICE: &str = r#"{
+  "serviceName": "web", "healthCheckGracePeriodSeconds": 10,
+  "loadBalancers": [{ "targetGroupArn": "", "containerName": "web",
+    "containerPort":8080 }]
+}"#;
+
+    #[derive(Parser)]
+    struct Line {
+        #[command(flatten)]
+        arguments: Arguments,
+    }
+
+    async fn examine(files: &[(&str, &str)]) -> CheckResponse {
+        let folder = tempfile::tempdir().unwrap();
+        files.iter().for_each(|(name, text)| std::fs::write(folder.path().join(name), text).unwrap());
+        let Line { arguments } = Line::parse_from(["check", folder.path().to_str().unwrap()]);
+        let screen = Screen::of_process(Format::Table);
+        // The client never connects.
+        let client = Client::new("127.0.0.1:1", false).unwrap();
+        let context = Context { client, screen, cluster: "default".into(), cluster_is_named: false };
+        Examination::prepare(&arguments, None, &screen).unwrap().run(context).await.unwrap()
+    }
+
+    fn failures(response: &CheckResponse) -> Vec<String> {
+        let failures = response.findings.iter().filter(|finding| drydock_check::is_failure(finding));
+        let resources = failures.filter_map(|finding| finding.resource.as_ref());
+        resources.map(|one| format!("{}:{}", one.file.rsplit('/').next().unwrap(), one.line)).collect()
+    }
+
+    #[tokio::test]
+    async fn a_mistake_in_a_bare_file_has_the_line_of_its_field() {
+        for (right, wrong, expected) in [
+            ("\"512\"", "\"8192\"", "task.json:3"),
+            ("readonlyRootFilesystem", "readonlyRootFilesytem", "task.json:7"),
+            ("\"hostPort\": 8080", "\"hostPort\": 80", "task.json:9"),
+            ("awslogs-stream-prefix", "awslogs-datetime-format", "task.json:10"),
+            (":8080", ":80", "service.json:4"),
+        ] {
+            let response = examine(&[
+                ("drydock.yaml", "ecs: { file: task.json, service_file: service.json }"),
+                ("task.json", &TASK.replace(right, wrong)),
+                ("service.json", &SERVICE.replace(right, wrong)),
+            ])
+            .await;
+            assert_eq!(failures(&response), [expected], "{wrong}: {response:#?}");
+        }
+    }
+
+    #[tokio::test]
+    async fn a_template_gets_the_values_of_its_project() {
+        let template = "Parameters: {Delay: {Type: Number}}\nResources:
+  A: {Type: AWS::SQS::Queue, Properties: {DelaySeconds: !Ref Delay}}
+  B: {Type: AWS::SQS::Queue, Properties: {DelaySeconds: !ImportValue delay}}";
+        let project = "cloudformation: stack.yaml\nvalues: { parameter.Delay: 5000, import.delay: 5000 }";
+        let response = examine(&[("drydock.yaml", project), ("stack.yaml", template)]).await;
+        assert_eq!(failures(&response), ["stack.yaml:3", "stack.yaml:4"], "{response:#?}");
+    }
+
+    #[test]
+    fn the_option_for_a_stack_is_never_ignored() {
+        let module = |name: &str| Part { name: Some(name.into()), stack: Stack::Terraform(Terraform::default()) };
+        let mut parts = vec![module("network"), module("app"), module("jobs")];
+        choose_stack(&mut parts, "app").unwrap();
+        assert_eq!(parts, [module("network"), module("app")]);
+        assert!(choose_stack(&mut parts, "other").is_err());
+
+        let mut parts = vec![Stack::Cdk(Cdk::default()).into()];
+        choose_stack(&mut parts, "Prod/Web").unwrap();
+        assert_eq!(parts[0].stack, Stack::Cdk(Cdk { stack: Some("Prod/Web".into()), ..Cdk::default() }));
+
+        let mut parts = vec![Stack::CloudFormation(drydock_project::plan::CloudFormation::default()).into()];
+        assert!(choose_stack(&mut parts, "../a").is_err());
+        choose_stack(&mut parts, "shop").unwrap();
+        assert_eq!(parts[0].name.as_deref(), Some("shop"));
     }
 }

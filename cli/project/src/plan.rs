@@ -137,7 +137,8 @@ pub struct Converted {
     pub template: String,
     /// Its parameters, which may be secret.
     pub parameters: BTreeMap<String, String>,
-    /// The file and the line that each resource was converted from, by its logical id.
+    /// The file and the line that each resource was converted from, by its logical id. Those of its properties have the logical id and a
+    /// JSON pointer, such as `Service/LoadBalancers/0`.
     pub places: BTreeMap<String, (PathBuf, u32)>,
 }
 

@@ -1,5 +1,6 @@
 //! `drydock check`: what fails here, and what would fail on AWS.
 
+mod fields;
 mod formats;
 mod offline;
 mod path;
@@ -13,6 +14,7 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use drydock_check::dismissal;
+use drydock_check::offline::Outside;
 use drydock_client::client::{Client, Kind};
 use drydock_client::context::Context;
 use drydock_client::failure::{EXIT_WAIT, Failure};
@@ -27,7 +29,7 @@ use drydock_words::short::times;
 pub use formats::painted;
 use formats::{ReportFormat, Style};
 use offline::Templates;
-pub use offline::examine_templates;
+pub use offline::{check_stack_name, examine_templates, note_matched_files};
 use summary::{Demand, Summary};
 use tonic::Code;
 
@@ -44,7 +46,7 @@ pub struct Arguments {
     verb: Option<Verb>,
     /// Checks a folder or files, without a cluster, Docker or credentials: Terraform, Terragrunt, CloudFormation, SAM, the CDK, Compose,
     /// or task definitions and services. Exits with 4 if no service could be judged.
-    #[arg(value_name = "PATH", conflicts_with_all = ["files", "cdk", "stack", "service", "task"])]
+    #[arg(value_name = "PATH", conflicts_with_all = ["files", "cdk", "service", "task"])]
     paths: Vec<PathBuf>,
     #[command(flatten)]
     templates: Templates,
@@ -137,6 +139,12 @@ impl Arguments {
         self.templates.account_id.as_deref()
     }
 
+    /// The value of `--stack`.
+    #[must_use]
+    pub fn stack(&self) -> Option<&str> {
+        self.templates.stack.as_deref()
+    }
+
     /// Gives the stacks the parameters and tags of the command line.
     ///
     /// # Errors
@@ -171,7 +179,7 @@ pub fn run_offline(context: &Context, arguments: &Arguments) -> Result<(), Failu
         return path::in_templates(path, &offline::deploy(&stacks, account)?, screen);
     }
     let main_file = stacks.last().map(|stack| Path::new(&stack.file));
-    report(arguments, examine_templates(&stacks, account, None)?, main_file, screen)
+    report(arguments, examine_templates(&stacks, account, None, &Outside::default())?, main_file, screen)
 }
 
 /// Runs the command on a cluster.

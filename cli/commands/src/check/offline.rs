@@ -4,15 +4,18 @@ use std::collections::btree_map::{BTreeMap, Entry};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use drydock_check::offline::{Deployment, Names, Stack, doubt_if_avoided, likely_scope, other_scopes};
+use drydock_check::offline::{Deployment, Names, Outside, Stack, doubt_if_avoided, likely_scope, other_scopes};
 use drydock_check::{Account, Finding, is_failure};
 use drydock_client::context::Context;
 use drydock_client::failure::Failure;
 use drydock_client::output::words;
+use drydock_cloudformation::to_json;
 use drydock_kit::Scope;
+use drydock_kit::resources::entries;
 use drydock_proto::control::{CheckResponse, Coverage, FindingResource};
 use drydock_words::defaults::{DEFAULT_ACCOUNT, DEFAULT_REGION};
 
+use super::fields;
 use crate::stack::assembly;
 use crate::stack::source::{self, StackInputs, Wanted, wrong};
 
@@ -99,18 +102,51 @@ impl Templates {
                     .to_string_lossy()
                     .replace(|letter: char| !letter.is_ascii_alphanumeric(), "-"),
             };
-            if name.is_empty() || name.contains(|letter: char| !letter.is_ascii_alphanumeric() && letter != '-') {
-                return Err(Failure::Usage(format!(
-                    "a stack's name can have only letters, digits and hyphens, unlike {name:?}"
-                )));
-            }
+            check_stack_name(&name)?;
             if all.iter().any(|wanted| wanted.name == name) {
                 name = format!("{name}-{}", index + 1);
             }
-            all.push(Wanted::new(context.clone(), name, file)?);
+            let wanted = Wanted::new(context.clone(), name, file)?;
+            note_matched_files(&wanted);
+            all.push(wanted);
         }
         self.inputs.give_to(&mut all)?;
         Ok(all)
+    }
+}
+
+/// Refuses a name that no stack can have.
+///
+/// # Errors
+/// The name is empty, or has other characters than letters, digits and hyphens.
+pub fn check_stack_name(name: &str) -> Result<(), Failure> {
+    if name.is_empty() || name.contains(|letter: char| !letter.is_ascii_alphanumeric() && letter != '-') {
+        return Err(Failure::Usage(format!(
+            "a stack's name can have only letters, digits and hyphens, unlike {name:?}"
+        )));
+    }
+    Ok(())
+}
+
+/// The nested templates that no template names by a relative path, so that they were matched to URLs.
+pub(super) fn matched_files(wanted: &Wanted) -> Vec<&str> {
+    let roots: Vec<_> = wanted.files.values().chain([&wanted.body]).filter_map(|body| to_json(body).ok()).collect();
+    let resources = roots.iter().flat_map(|root| entries(&root["Resources"]));
+    let urls = resources.flat_map(|(_, one)| ["TemplateURL", "Location"].map(|name| one["Properties"][name].as_str()));
+    let relative: Vec<&str> = urls.flatten().filter(|url| !url.contains("://")).collect();
+    wanted.files.keys().filter(|key| !relative.contains(&key.as_str())).map(|key| wanted.path_of(key)).collect()
+}
+
+/// Says which local files are checked in place of templates in S3.
+pub fn note_matched_files(wanted: &Wanted) {
+    let folder = Path::new(&wanted.file).with_file_name("");
+    let paths = matched_files(wanted).into_iter().map(Path::new);
+    let files: Vec<_> = paths.map(|path| path.strip_prefix(&folder).unwrap_or(path).to_string_lossy()).collect();
+    if !files.is_empty() {
+        wanted
+            .context
+            .screen
+            .note(&format!("note: these files stand for nested templates in S3: {}.", files.join(", ")));
     }
 }
 
@@ -138,7 +174,7 @@ fn common_scope(stacks: &[Stack], account: Option<&str>, region: Option<&str>) -
 
 pub(super) fn deploy(all: &[Wanted], account: Option<&str>) -> Result<Deployed, Failure> {
     let stacks: Vec<Stack> = all.iter().map(stack_of).collect();
-    Deployed::new(all, &stacks, &common_scope(&stacks, account, None))
+    Deployed::new(all, &stacks, &common_scope(&stacks, account, None), &Outside::default())
 }
 
 /// Deploys templates in memory, and examines them. An account or a region that neither the user nor a stack gives is guessed.
@@ -149,10 +185,11 @@ pub fn examine_templates(
     all: &[Wanted],
     account: Option<&str>,
     region: Option<&str>,
+    outside: &Outside,
 ) -> Result<CheckResponse, Failure> {
     let stacks: Vec<Stack> = all.iter().map(stack_of).collect();
     let scope = common_scope(&stacks, account, region);
-    let deployed = Deployed::new(all, &stacks, &scope)?;
+    let deployed = Deployed::new(all, &stacks, &scope, outside)?;
     let mut response = deployed.examine();
 
     let guesses_account = account.is_none() && all.iter().any(|wanted| wanted.account.is_none());
@@ -161,12 +198,21 @@ pub fn examine_templates(
         let is_possible = if other.account == scope.account { guesses_region } else { guesses_account };
         if is_possible
             && response.findings.iter().any(is_failure)
-            && let Ok(elsewhere) = Deployed::new(all, &stacks, &other)
+            && let Ok(elsewhere) = Deployed::new(all, &stacks, &other, outside)
         {
             doubt_if_avoided(&mut response.findings, &elsewhere.examine().findings);
         }
     }
     response.findings.sort_by_key(Finding::verdict);
+    for (wanted, stack) in all.iter().zip(&stacks) {
+        let examine = |template| {
+            let changed = Stack { template, ..stack.clone() };
+            let deployed = Deployed::new(std::slice::from_ref(wanted), &[changed], &scope, outside);
+            deployed.map(|deployed| deployed.examine().findings).unwrap_or_default()
+        };
+        let is_own = |finding: &&mut Finding| finding.resource.as_ref().is_some_and(|one| one.stack == wanted.name);
+        fields::locate(response.findings.iter_mut().filter(is_own), &wanted.body, &wanted.places, &examine);
+    }
 
     let advice = match (guesses_region, guesses_account) {
         (true, true) => " Both are guesses, which --region and --account-id replace.",
@@ -182,7 +228,7 @@ pub fn examine_templates(
 }
 
 impl Deployed {
-    fn new(all: &[Wanted], stacks: &[Stack], common: &Scope) -> Result<Self, Failure> {
+    fn new(all: &[Wanted], stacks: &[Stack], common: &Scope, outside: &Outside) -> Result<Self, Failure> {
         let now = words::now().unsigned_abs().saturating_mul(1_000);
         let mut environments = BTreeMap::new();
         for (wanted, stack) in all.iter().zip(stacks) {
@@ -193,10 +239,9 @@ impl Deployed {
                 Entry::Occupied(entry) => entry.into_mut(),
                 Entry::Vacant(entry) => {
                     let scope = Scope { region: region.to_owned(), account: account.clone() };
-                    entry.insert(Environment {
-                        deployment: Deployment::new(scope, now).map_err(refused)?,
-                        files: BTreeMap::new(),
-                    })
+                    let mut deployment = Deployment::new(scope, now).map_err(refused)?;
+                    deployment.learn(outside);
+                    entry.insert(Environment { deployment, files: BTreeMap::new() })
                 }
             };
             environment.deployment.deploy(stack).map_err(refused)?;

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use clap::Parser;
+use drydock_check::offline::Outside;
 use drydock_client::client::Client;
 use drydock_client::context::Context;
 use drydock_client::output::{Format, Screen};
@@ -24,14 +25,18 @@ fn parse(words: &[&str]) -> Result<Arguments, clap::Error> {
     Line::try_parse_from(["check"].iter().chain(words)).map(|line| line.arguments)
 }
 
+fn wanted(file: &Path) -> Wanted {
+    let client = Client::new("127.0.0.1:1", false).unwrap();
+    let screen = Screen::of_process(Format::Table);
+    let context = Context { client, screen, cluster: "default".into(), cluster_is_named: false };
+    Wanted::new(context, "app".into(), file).unwrap()
+}
+
 fn examine(template: &str, account: Option<&str>) -> CheckResponse {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("stack.yaml");
     std::fs::write(&file, template).unwrap();
-    let client = Client::new("127.0.0.1:1", false).unwrap();
-    let screen = Screen::of_process(Format::Table);
-    let context = Context { client, screen, cluster: "default".into(), cluster_is_named: false };
-    examine_templates(&[Wanted::new(context, "app".into(), &file).unwrap()], account, None).unwrap()
+    examine_templates(&[wanted(&file)], account, None, &Outside::default()).unwrap()
 }
 
 fn text(response: &CheckResponse) -> String {
@@ -176,4 +181,20 @@ fn a_check_of_files_says_nothing_about_a_local_cluster() {
         examine("Resources: { Files: { Type: AWS::EFS::FileSystem, Properties: { Encrypted: true } } }", None);
     assert!(text(&response).contains("stored-only"), "{}", text(&response));
     assert!(text(&formats::about_aws(&response)).contains("no findings"));
+}
+
+#[test]
+fn only_the_nested_templates_with_urls_count_as_matched() {
+    let folder = tempfile::tempdir().unwrap();
+    let parent = "Resources:
+  A: {Type: AWS::CloudFormation::Stack, Properties: {TemplateURL: a.yaml}}
+  B: {Type: AWS::CloudFormation::Stack, Properties: {TemplateURL: !Sub 'https://${AWS::Region}/team/b.yaml'}}
+  C: {Type: AWS::CloudFormation::Stack, Properties: {TemplateURL: 'https://s3.amazonaws.com/team/c.yaml'}}";
+    for (name, text) in [("parent.yaml", parent), ("a.yaml", SHOP), ("b.yaml", SHOP), ("c.yaml", SHOP)] {
+        std::fs::write(folder.path().join(name), text).unwrap();
+    }
+    let wanted = wanted(&folder.path().join("parent.yaml"));
+    let names: Vec<_> =
+        super::offline::matched_files(&wanted).iter().filter_map(|file| file.rsplit('/').next()).collect();
+    assert_eq!(names, ["b.yaml", "c.yaml"]);
 }

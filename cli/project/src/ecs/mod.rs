@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use drydock_client::failure::Failure;
-use drydock_kit::resources::items;
+use drydock_kit::resources::{items, text};
 use drydock_model::arn::{is_region_name, short_name};
 use drydock_model::capacity::is_fargate;
 use serde_json::{Value, json};
@@ -59,6 +59,8 @@ struct Draft<'a> {
     folder: &'a Path,
     parameters: Parameters,
     notes: Vec<String>,
+    /// See [`Converted::places`].
+    places: BTreeMap<String, (PathBuf, u32)>,
 }
 
 /// The file that a field of ecspresso's configuration names.
@@ -83,7 +85,7 @@ pub(crate) fn convert(source: &Source, folder: &Path, clusters: &mut Clusters) -
     let of_service = |name: &str| service_document.as_ref()?.text_of(name).filter(|text| !text.contains('*'));
     let cluster = source.cluster.clone().or(setting("cluster")).or(of_service("cluster")).or(of_service("clusterArn"));
 
-    let mut draft = Draft { folder, parameters: Parameters::default(), notes: Vec::new() };
+    let mut draft = Draft { folder, parameters: Parameters::default(), notes: Vec::new(), places: BTreeMap::new() };
     let task = draft.task_definition(&mut definition)?;
     let mut service = match &mut service_document {
         Some(document) => draft.properties(document, Form::Service)?,
@@ -118,7 +120,7 @@ pub(crate) fn convert(source: &Source, folder: &Path, clusters: &mut Clusters) -
         stack: Converted {
             template: format!("{template:#}\n"),
             parameters: BTreeMap::new(),
-            places: LOGICAL_IDS.map(str::to_owned).into_iter().zip(places).collect(),
+            places: LOGICAL_IDS.map(str::to_owned).into_iter().zip(places).chain(draft.places).collect(),
         },
         notes: draft.notes,
         region: setting("region").filter(|region| is_region_name(region)),
@@ -142,9 +144,16 @@ impl Draft<'_> {
         if !read_only.is_empty() {
             self.notes.push(format!("{name}: these read-only fields are ignored: {}.", read_only.join(", ")));
         }
-        let mut converter = Converter { document, parameters: &mut self.parameters, omissions: Vec::new() };
+        let mut converter = Converter {
+            document,
+            parameters: &mut self.parameters,
+            omissions: Vec::new(),
+            pointer: if form == Form::Service { "Service" } else { "TaskDefinition" }.to_owned(),
+            lines: BTreeMap::new(),
+        };
         let properties = converter.value(&document.root, &[]).unwrap_or_else(|| json!({}));
         self.notes.extend(converter.omissions.iter().map(|(line, text)| format!("{name}:{line}: {text}.")));
+        self.places.extend(converter.lines.into_iter().map(|(pointer, line)| (pointer, (document.path.clone(), line))));
         if !properties.is_object() {
             return Err(document.wrong(document.root.at, "expected an object"));
         }
@@ -177,6 +186,14 @@ impl Draft<'_> {
     fn complete_service(&mut self, service: &mut Value, task: &Value, definition: &Document) {
         let Some(fields) = service.as_object_mut() else { return };
         fields.insert("TaskDefinition".to_owned(), json!({ "Ref": "TaskDefinition" }));
+        self.places.remove("Service/TaskDefinition");
+        let balancers = fields.get_mut("LoadBalancers").and_then(Value::as_array_mut).into_iter().flatten();
+        for entry in balancers.filter_map(Value::as_object_mut).filter(|entry| !entry.contains_key("LoadBalancerName"))
+        {
+            let port = entry.get("ContainerPort").map(text).unwrap_or_default();
+            let name = format!("{} {port}", entry.get("ContainerName").and_then(Value::as_str).unwrap_or("container"));
+            entry.entry("TargetGroupArn").or_insert_with(|| self.parameters.invent(&name, "TargetGroupArn"));
+        }
         // It only makes a repeated request harmless.
         fields.remove("ClientToken");
         if let Some(family) = task.get("Family") {

@@ -116,6 +116,10 @@ pub(super) struct Converter<'a> {
     pub parameters: &'a mut Parameters,
     /// What was left out, with its line.
     pub omissions: Vec<(u32, String)>,
+    /// The logical id of the resource, followed by the JSON pointer of the current value in its properties.
+    pub pointer: String,
+    /// The line of each value, by its pointer.
+    pub lines: BTreeMap<String, u32>,
 }
 
 impl Converter<'_> {
@@ -130,13 +134,14 @@ impl Converter<'_> {
             Tree::Float(number) => Some((*number).into()),
             Tree::Text(text) => self.text(text, node.at.line, path, false),
             Tree::List(items) => {
-                let item = |item: &Node| match &item.value {
-                    Tree::Text(text) => self.text(text, item.at.line, path, true),
-                    _ => self.value(item, path),
-                };
-                Some(items.iter().filter_map(item).collect::<Vec<_>>())
-                    .filter(|items| !items.is_empty())
-                    .map(Value::Array)
+                let mut list = Vec::new();
+                for item in items {
+                    list.extend(self.step(&list.len().to_string(), item.at.line, |converter| match &item.value {
+                        Tree::Text(text) => converter.text(text, item.at.line, path, true),
+                        _ => converter.value(item, path),
+                    }));
+                }
+                (!list.is_empty()).then(|| list.into())
             }
             Tree::Object(members) => {
                 let fields: Map<String, Value> =
@@ -156,8 +161,19 @@ impl Converter<'_> {
             let irregular = IRREGULAR.iter().find(|(known, _)| known.eq_ignore_ascii_case(&given));
             irregular.map_or_else(|| capitalized(&given), |(_, name)| (*name).to_owned())
         };
-        let value = self.value(&member.node, &[path, &[name.as_str()]].concat())?;
+        let path = [path, &[name.as_str()]].concat();
+        let value = self.step(&name, member.at.line, |converter| converter.value(&member.node, &path))?;
         Some((name, value))
+    }
+
+    /// Converts an item or a field of the current value, and notes its line.
+    fn step(&mut self, name: &str, line: u32, convert: impl FnOnce(&mut Self) -> Option<Value>) -> Option<Value> {
+        let length = self.pointer.len();
+        self.pointer.extend(["/", &name.replace('~', "~0").replace('/', "~1")]);
+        let value = convert(self);
+        self.lines.extend(value.as_ref().map(|_| (self.pointer.clone(), line)));
+        self.pointer.truncate(length);
+        value
     }
 
     fn text(&mut self, text: &str, line: u32, path: &[&str], is_item: bool) -> Option<Value> {

@@ -112,3 +112,12 @@ fn a_damaged_file_gives_a_template_or_an_error_with_its_place() {
         }
     }
 }
+
+#[test]
+fn an_empty_target_group_is_a_blank() {
+    let service = r#"{ "loadBalancers": [{ "targetGroupArn": "", "containerName": "web", "containerPort": 80 }] }"#;
+    let folder = Folder::with(&[("task.json", DESCRIBED), ("service.json", service)]);
+    let template = template(&folder.plan("ecs: { file: task.json, service_file: service.json }").unwrap(), 0);
+    let entry = &template["Resources"]["Service"]["Properties"]["LoadBalancers"][0];
+    assert_eq!(entry["TargetGroupArn"], json!({ "Ref": "Web80TargetGroupArn" }));
+}

@@ -74,6 +74,9 @@ Resources:
             - {Name: DB_USER, Value: '{{resolve:secretsmanager:team/db:SecretString:user}}'}
           Secrets:
             - {Name: VENDOR, ValueFrom: !Sub 'arn:aws:secretsmanager:${AWS::Region}:${AWS::AccountId}:secret:vendor:key::'}
+            - {Name: OF_TEAM, ValueFrom: 'arn:aws:secretsmanager:us-east-1:111122223333:secret:team-AbCdEf:key::'}
+            - {Name: OF_CLUSTER, ValueFrom: !Sub 'arn:aws:secretsmanager:us-east-1:111122223333:secret:${Cluster}/a:key::'}
+            - {Name: ELSEWHERE, ValueFrom: !Sub 'arn:aws:ssm:eu-west-1:${AWS::AccountId}:parameter/team/mode'}
             - {Name: TOKEN, ValueFrom: !Ref Token}
   Service:
     Type: AWS::ECS::Service

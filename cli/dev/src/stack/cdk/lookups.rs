@@ -42,7 +42,7 @@ fn need(names: &[&str]) -> Need {
 
 impl Lookup {
     /// Such as `lookup.hosted-zone.example.com`.
-    fn source(&self) -> String {
+    pub(super) fn source(&self) -> String {
         let fields = "domainName aliasName securityGroupName securityGroupId listenerArn loadBalancerArn exactIdentifier typeName";
         let name = fields.split(' ').find_map(|field| self.props[field].as_str());
         let name =

@@ -11,6 +11,8 @@ use drydock_client::failure::Failure;
 use drydock_commands::stack::assembly;
 use drydock_commands::stack::source::{Wanted, read, wrong};
 use drydock_project::plan::Cdk;
+use drydock_proto::control::{Doubt, DoubtfulResource};
+use drydock_surroundings::is_placeholder;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -19,6 +21,7 @@ use super::environment::{Purpose, find_program};
 use super::progress::Progress;
 use super::tool::Runner;
 use super::{Site, files, package_logins};
+use crate::check::plain;
 use crate::outside::docker_variables;
 
 const VARIABLES: [(&str, &str); 5] = [
@@ -177,11 +180,23 @@ async fn answer(lookups: &[Lookup], context: &mut Value, site: &Site) -> Result<
     let answers =
         surroundings.as_ref().map_or(Answers::Placeholders, |all| Answers::StandIns(all, &site.context.client));
     for lookup in lookups {
-        if let Some(answer) = lookup.answer(&answers).await? {
+        let source = lookup.source();
+        if let Some(value) = site.account.values.get(&source).filter(|_| site.is_check && source.starts_with("ssm.")) {
+            context[&lookup.key] = plain(value).into();
+        } else if let Some(answer) = lookup.answer(&answers).await? {
+            if site.is_check {
+                site.facts.borrow_mut().doubts.push(placeholders_of(&answer, source));
+            }
             context[&lookup.key] = answer;
         }
     }
     Ok(())
+}
+
+/// Lets a check name the lookup that a placeholder comes from.
+fn placeholders_of(answer: &Value, source: String) -> DoubtfulResource {
+    let ids = answer.to_string().split('"').filter(|text| is_placeholder(text)).map(str::to_owned).collect();
+    DoubtfulResource { ids, doubt: Doubt::StandIn.into(), source, respects: Vec::new() }
 }
 
 /// Rewrites the manifests and templates of an assembly and its stages.

@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use drydock_cloudformation::{Template, dry, placeholder};
+use drydock_kit::Scope;
 use drydock_kit::resources::{entries, items, text};
+use drydock_model::arn::partition;
 use serde_json::{Value, json};
 
 pub(super) const NESTED_STACK: &str = "AWS::CloudFormation::Stack";
@@ -108,6 +110,25 @@ pub(super) fn replace(roots: &mut Roots, parameters: &mut BTreeMap<String, Strin
     };
     parameters.values_mut().for_each(edit);
     edit_texts(roots, &edit);
+}
+
+/// Gives the ARNs that functions put together the region and the account of `new`, if they have the service, the region and the account
+/// of `old`.
+pub(super) fn relocate(roots: &mut Roots, scope: &Scope, old: &str, new: &str) {
+    let start = |arn: &str| arn.split(':').take(5).collect::<Vec<_>>().join(":");
+    let (old, new) = (start(old), start(new));
+    let pseudo = [
+        ("Partition", partition(&scope.region)),
+        ("Region", scope.region.as_str()),
+        ("AccountId", scope.account.as_str()),
+    ];
+    edit_texts(roots, &|text| {
+        let plain =
+            pseudo.iter().fold(text.clone(), |text, (name, value)| text.replace(&format!("${{AWS::{name}}}"), value));
+        if plain.contains(&old) {
+            *text = replaced(&plain, &old, &new);
+        }
+    });
 }
 
 pub(super) fn edit_texts(roots: &mut Roots, edit: &dyn Fn(&mut String)) {
@@ -266,6 +287,17 @@ mod tests {
             replace(&mut roots, &mut parameters, old, new);
             assert_eq!((&roots[ROOT], &parameters["P"]), (&json!([expected]), &expected));
         }
+    }
+
+    #[test]
+    fn a_composed_arn_moves_to_the_cluster() {
+        let scope = Scope { region: "us-east-1".into(), account: "000000000000".into() };
+        let other = "arn:aws:sqs:eu-west-1:${AWS::AccountId}:jobs";
+        let texts = json!(["arn:${AWS::Partition}:ssm:eu-west-1:${AWS::AccountId}:parameter/${Env}", other]);
+        let mut roots = Roots::from([(ROOT.to_owned(), texts)]);
+        let arn = |region: &str| format!("arn:aws:ssm:{region}:000000000000:parameter/dev");
+        relocate(&mut roots, &scope, &arn("eu-west-1"), &arn("us-east-1"));
+        assert_eq!(roots[ROOT], json!(["arn:aws:ssm:us-east-1:000000000000:parameter/${Env}", other]));
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! Decides which refused resources become placeholders. A stack's events don't tell whose rule has refused a resource, so the stack is
 //! also deployed in memory, where every refusal has its origin.
 
+use drydock_check::offline::Outside;
 use drydock_client::failure::Failure;
 use drydock_cloudformation::{is_supported, placeholder};
 use drydock_commands::check::examine_templates;
@@ -98,8 +99,13 @@ impl Omissions {
             return Ok(false);
         }
         let scope = &copy.scope;
-        let findings =
-            examine_templates(std::slice::from_ref(wanted), Some(&scope.account), Some(&scope.region))?.findings;
+        let findings = examine_templates(
+            std::slice::from_ref(wanted),
+            Some(&scope.account),
+            Some(&scope.region),
+            &Outside::default(),
+        )?
+        .findings;
         let mut omissions = Vec::new();
         for refusal in refusals {
             let Some(instance) = copy.survey.instances.iter().find(|instance| instance.path == refusal.path) else {

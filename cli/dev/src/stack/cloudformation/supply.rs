@@ -15,12 +15,12 @@ use drydock_kit::resources::{entries, items, text};
 use drydock_proto::control::StatusRequest;
 use drydock_proto::ssm::GetParameterRequest;
 use drydock_surroundings::{Kind, Need, Shape, Surroundings};
-use serde_json::Value;
 
 use super::copy::{self, ROOT, Roots};
 use super::needs::{self, Usage};
 use super::survey::{self, Known, Survey, Usages};
 use super::{artifacts, tasks};
+use crate::check::plain;
 use crate::stack::Site;
 
 /// Surveys of one stack. After that many, the cluster reports what is still missing.
@@ -73,11 +73,6 @@ async fn stored_value(client: &Client, name: &str) -> Result<Option<String>, Fai
     }
 }
 
-/// A list that the user has set counts as its items with commas between them.
-fn plain(value: &Value) -> String {
-    value.as_array().map_or_else(|| text(value), |all| all.iter().map(text).collect::<Vec<_>>().join(","))
-}
-
 struct Supplier<'a> {
     wanted: &'a mut Wanted,
     surroundings: Surroundings,
@@ -87,6 +82,8 @@ struct Supplier<'a> {
     stand_in_imports: BTreeSet<String>,
     /// The sources and literals that have been dealt with.
     done: BTreeSet<String>,
+    /// The new text of each literal that has one.
+    replacements: BTreeMap<String, String>,
 }
 
 pub(super) async fn supply(wanted: &mut Wanted, site: &Site) -> Result<Supplied, Failure> {
@@ -106,6 +103,7 @@ pub(super) async fn supply(wanted: &mut Wanted, site: &Site) -> Result<Supplied,
         known: Known { exports, ..Known::default() },
         stand_in_imports: BTreeSet::new(),
         done: BTreeSet::new(),
+        replacements: BTreeMap::new(),
     };
     supplier.parameters(site).await?;
     for _ in 0..ROUNDS_MAX {
@@ -263,14 +261,24 @@ impl Supplier<'_> {
 
     async fn literals(&mut self, survey: &Survey) -> Result<bool, Failure> {
         let mut has_changed = false;
-        for (literal, kind) in &survey.literals {
+        let before = self.copy.roots.clone();
+        // One secret's name may be the start of another one's, so the longer ARN comes first.
+        for (literal, kind) in survey.literals.iter().rev() {
             if self.done.insert(literal.clone())
                 && let Some(new) = self.surroundings.replacement(&self.copy.scope.region, literal, *kind).await?
             {
-                has_changed |= self.replace(literal, new);
+                has_changed |= self.replace(literal, new.clone());
+                self.replacements.insert(literal.clone(), new);
             }
         }
-        Ok(has_changed)
+        // A secret's ARN that has survived its replacement is put together by a function.
+        for (old, new) in self.replacements.iter().filter(|_| !has_changed) {
+            let is_secret = matches!(Kind::of_literal(old), Some(Kind::Secret | Kind::Parameter));
+            if is_secret && survey.literals.contains_key(old) {
+                copy::relocate(&mut self.copy.roots, &self.copy.scope, old, new);
+            }
+        }
+        Ok(has_changed || before != self.copy.roots)
     }
 
     fn replace(&mut self, old: &str, new: String) -> bool {

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use drydock_cloudformation::proto::state::PlannedResource;
 use drydock_cloudformation::{Keys, Outline, Unknowns, dry, placeholder};
+use drydock_kit::authorization::Arn;
 use drydock_kit::resources::{entries, items, text};
 use drydock_kit::{MockKeyring, Origin, Premise, Query, Scope, State};
 use drydock_surroundings::Kind;
@@ -363,6 +364,10 @@ impl Surveyor<'_> {
         // A placeholder accepts anything, and a nested stack has resources of its own.
         if nested.is_none() && dry::resource_type(&drydock_services::ALL, type_name).is_some() {
             self.survey.note_literals("", &properties);
+            each(&properties, &mut |part| {
+                let arn = part["ValueFrom"].as_str().and_then(|from| out_of_reach(from, self.scope));
+                self.survey.literals.extend(arn.map(|arn| (arn, None)));
+            });
         }
         properties
     }
@@ -396,6 +401,17 @@ impl Surveyor<'_> {
         let evaluate = |value: &Value| dry::evaluate(value, &self.keys, &look_up).unwrap_or_else(|_| own().into());
         Value::Object(entries(fields).map(|(name, value)| (name.clone(), evaluate(value))).collect())
     }
+}
+
+/// The ARN in a `ValueFrom`, if tasks can't read it here. They find the secrets of the cluster's account, and the parameters of their region.
+fn out_of_reach(value_from: &str, scope: &Scope) -> Option<String> {
+    let arn = Arn::parse(value_from).filter(|_| !value_from.contains("{{"))?;
+    let fields = match arn.service {
+        "secretsmanager" if arn.account != scope.account => 7,
+        "ssm" if !scope.contains(&arn) => 6,
+        _ => return None,
+    };
+    Some(value_from.split(':').take(fields).collect::<Vec<_>>().join(":"))
 }
 
 fn numbered(argument: &Value) -> Option<(usize, &str)> {
@@ -518,6 +534,27 @@ Resources:
         assert!(survey.secrets["team/db"].contains_key("password"));
         assert_eq!(Vec::from_iter(survey.literals.keys()), ["arn:aws:kms:us-east-1:111122223333:key/1", "shared"]);
         assert_eq!(survey.literals["shared"], Some(Kind::DbSubnetGroup));
+    }
+
+    #[test]
+    fn the_secrets_that_tasks_can_not_reach_are_literals() {
+        let template = "
+Resources:
+  Definition:
+    Type: AWS::ECS::TaskDefinition
+    Properties:
+      ContainerDefinitions:
+        - Secrets:
+            - ValueFrom: 'arn:aws:secretsmanager:us-east-1:111122223333:secret:a:key::'
+            - ValueFrom: arn:aws:secretsmanager:eu-west-1:000000000000:secret:b
+            - ValueFrom: arn:aws:ssm:eu-west-1:000000000000:parameter/c:3
+            - ValueFrom: arn:aws:ssm:us-east-1:000000000000:parameter/d";
+        let (_, survey) = surveyed(&[(ROOT, template)], &Known::default());
+        let expected = [
+            "arn:aws:secretsmanager:us-east-1:111122223333:secret:a",
+            "arn:aws:ssm:eu-west-1:000000000000:parameter/c",
+        ];
+        assert_eq!(Vec::from_iter(survey.literals.keys()), expected);
     }
 
     #[test]
