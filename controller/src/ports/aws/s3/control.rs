@@ -16,7 +16,7 @@ use tokio::time::Instant;
 use super::super::failure::{Failure, with_id};
 use super::super::passage::Upload;
 use super::super::{Port, body_of, recorded, rendered, request_id};
-use super::{S3, caller, members, refused};
+use super::{S3, caller, members, refused, unsupported};
 use crate::metrics::{Face, UNKNOWN};
 
 /// This part of AWS's model of the service, in the form of a `wire.txt`.
@@ -57,7 +57,7 @@ pub(super) async fn answer(port: &Port, head: &Parts, upload: Upload) -> Respons
     let found = OPERATIONS.into_iter().find(|(name, ..)| asked == Some(*name));
     let answered = match found {
         Some((name, _, of_state)) => carry_out(port, (name, of_state), head, upload).await,
-        None => Err(refused("NotImplemented", "Of S3 Control, Drydock has only the operations for a bucket's tags.")),
+        None => Err(unsupported("Of S3 Control, Drydock has only the operations for a bucket's tags.")),
     };
     let (counted, exception) =
         (found.map_or(UNKNOWN, |found| found.1), answered.as_ref().err().map(Failure::exception));

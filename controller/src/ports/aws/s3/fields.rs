@@ -57,10 +57,7 @@ fn refusal(port: &Port, operation: &str, misfit: Misfit, sent: &Value) -> Failur
 /// No object is encrypted with a customer's key, and such a key must not enter the log with a request that ignores or refuses it.
 pub(super) fn refuse_customer_keys(request: &Value) -> Result<(), Failure> {
     if request.as_object().is_some_and(|fields| fields.keys().any(|name| name.contains("SSECustomer"))) {
-        return Err(super::refused(
-            "NotImplemented",
-            "Drydock doesn't support encryption with customer-provided keys (SSE-C).",
-        ));
+        return Err(super::unsupported("Drydock doesn't support encryption with customer-provided keys (SSE-C)."));
     }
     Ok(())
 }

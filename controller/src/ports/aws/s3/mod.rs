@@ -28,7 +28,7 @@ use drydock_controller_hooks::host::caller::Caller;
 use drydock_controller_hooks::host::errors::ApiError;
 use drydock_controller_hooks::storage::buckets;
 use drydock_controller_hooks::storage::buckets::Requester;
-use drydock_kit::Origin::Aws;
+use drydock_kit::Origin::{Aws, Gap};
 use drydock_kit::Query;
 use drydock_kit::authorization::Permission;
 use drydock_model::error::{AwsError, ExceptionName};
@@ -84,6 +84,11 @@ fn refused(exception: &'static str, message: impl Into<String>) -> Failure {
     AwsError::new(Aws, ExceptionName::Own(exception), message).into()
 }
 
+/// AWS has what the request asks for.
+fn unsupported(message: &str) -> Failure {
+    AwsError::new(Gap, ExceptionName::Own("NotImplemented"), message).into()
+}
+
 impl From<BlobError> for Failure {
     fn from(error: BlobError) -> Self {
         match error {
@@ -124,7 +129,7 @@ pub(super) async fn answer(port: &Port, request: Request) -> Response {
             .map(|answer| response_of(port, &head, answer)),
         Some((service, operation)) => carry_out(port, (service, operation), &head, &path, upload).await,
         None if head.method == Method::OPTIONS => cors::preflight(port, &head, &path).await,
-        None => Err(refused("NotImplemented", "This operation isn't supported: Drydock implements only part of S3.")),
+        None => Err(unsupported("This operation isn't supported: Drydock implements only part of S3.")),
     };
     let name_of = |(service, operation): (&'static Service, &str)| {
         service.name_of(if operation == route::POST_OBJECT { "PutObject" } else { operation })
