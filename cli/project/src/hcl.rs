@@ -3,29 +3,52 @@
 use hcl_edit::parser::{Error, parse_body};
 use hcl_edit::structure::Body;
 
-/// The repeated keys of one file that are tolerated. With more, the file is refused.
-const REPEATS_MAX: usize = 20;
+/// A file that needs more repairs before it can be parsed is refused.
+const REPAIRS_MAX: usize = 100;
 
-/// Terraform accepts an object that has a key twice, but the parser doesn't. So wherever the parser stops, the word there is renamed, as
-/// long as that helps. Such a key keeps its first value here.
-pub(crate) fn parse(text: &str) -> Result<Body, Error> {
-    let first = match parse_body(text) {
-        Ok(body) => return Ok(body),
-        Err(error) => error,
-    };
-    let (mut text, mut offset) = (text.to_owned(), first.location().offset());
-    for number in 0..REPEATS_MAX {
-        let Some(rest) = text.get(offset..) else { break };
-        let start = offset + usize::from(rest.starts_with('"'));
-        let prefix = format!("repeated{number}_");
-        text.insert_str(start, &prefix);
-        match parse_body(&text) {
-            Ok(body) => return Ok(body),
-            Err(error) if error.location().offset() > start + prefix.len() => offset = error.location().offset(),
-            Err(_) => break,
+/// The parser refuses two things that Terraform accepts. Where it stops, the text is mended without moving any byte. If that doesn't get
+/// the parser further, the error has another cause.
+///
+/// # Errors
+/// The first mistake that Terraform would report too.
+pub fn parse(text: &str) -> Result<Body, Error> {
+    let mut text = text.to_owned();
+    let mut result = parse_body(&text);
+    for letter in ('A'..='Z').rev().cycle().take(REPAIRS_MAX) {
+        let Err(error) = &result else { break };
+        let offset = error.location().offset();
+        let Some(mended) = with_joined_lines(&text, offset).or_else(|| with_other_key(&text, offset, letter)) else {
+            break;
+        };
+        match parse_body(&mended) {
+            Err(next) if next.location().offset() <= offset => break,
+            next => result = next,
         }
+        text = mended;
     }
-    Err(first)
+    result
+}
+
+/// An object may repeat a key. The repetition gets another first letter, so a reader that needs its name must take it from the text.
+fn with_other_key(text: &str, offset: usize, letter: char) -> Option<String> {
+    let key = text.get(offset..)?.trim_start_matches([' ', '\t', '"']);
+    let first = key.chars().next().filter(|first| first.is_alphanumeric() || "_/".contains(*first))?;
+    let letter = if first == letter { letter.to_ascii_lowercase() } else { letter };
+    let (before, after) = (&text[..text.len() - key.len()], &key[first.len_utf8()..]);
+    Some(format!("{before}{}{after}", letter.to_string().repeat(first.len_utf8())))
+}
+
+/// Inside the braces of a `for` expression, a line may end before or after an operator.
+fn with_joined_lines(text: &str, offset: usize) -> Option<String> {
+    const OPERATORS: [char; 4] = ['?', ':', '&', '|'];
+    let before = text.get(..offset)?.trim_end();
+    let mut after = text[offset..].trim_start();
+    while after.starts_with('#') || after.starts_with("//") {
+        after = after.split_once('\n')?.1.trim_start();
+    }
+    let gap = &text[before.len()..text.len() - after.len()];
+    let is_at_operator = before.ends_with(OPERATORS) || after.starts_with(OPERATORS);
+    (is_at_operator && gap.contains('\n')).then(|| format!("{before}{}{after}", " ".repeat(gap.len())))
 }
 
 #[cfg(test)]

@@ -3,7 +3,7 @@
 
 pub mod compose;
 mod ecs;
-mod hcl;
+pub mod hcl;
 pub mod init;
 mod names;
 pub mod plan;

@@ -7,13 +7,13 @@ use std::path::Path;
 use std::time::Duration;
 
 use bytes::Bytes;
-use drydock_model::error::Origin;
 use drydock_surroundings::{DOMAIN, is_placeholder};
 use prost::Message as _;
 use rmpv::Value;
 
 use crate::literals::{parents, restore};
 use crate::note::{Blame, Note};
+use crate::order::names_of;
 use crate::protocol::{
     ApplyRequest, ApplyResponse, AttributePath, Diagnostic, PlanRequest, PlanResponse, ReadRequest, ReadResponse,
     errors_in,
@@ -22,21 +22,6 @@ use crate::proxy::Instance;
 use crate::refusals::{Circumstances, Refusal};
 use crate::values::{decode, encode, fields, fields_mut, is_unknown, text, texts};
 
-/// The attributes by which a stack names a resource of any type.
-const NAME_ATTRIBUTES: [&str; 3] = ["identifier", "name", "name_prefix"];
-/// The names of single types. Other types use the same attributes to refer to those.
-const NAMES_OF_TYPES: [(&str, &str); 6] = [
-    ("aws_ecs_task_definition", "family"),
-    ("aws_elasticache_cluster", "cluster_id"),
-    ("aws_elasticache_replication_group", "replication_group_id"),
-    ("aws_lambda_function", "function_name"),
-    ("aws_rds_cluster", "cluster_identifier"),
-    ("aws_s3_bucket", "bucket"),
-];
-/// If no change has been in progress for this long, Terraform has none left to start.
-const IDLE_MIN: Duration = Duration::from_secs(3);
-/// A resource that overtakes one that it needs is tried this many more times.
-const RACE_RETRIES_MAX: usize = 3;
 /// The argument by which a stack asks for a wait, and the value that asks for none. Drydock waits for the services itself, and no machine
 /// starts during a check.
 fn needless_wait(type_name: &str) -> Option<(&'static str, Value)> {
@@ -71,12 +56,6 @@ async fn await_build(lock: &Path) -> io::Result<()> {
     }
 }
 
-/// The names that a resource takes.
-fn names_of<'a>(type_name: &str, object: &'a Value) -> impl Iterator<Item = &'a str> {
-    let own = NAMES_OF_TYPES.iter().find(|(owner, _)| *owner == type_name).map(|(_, attribute)| *attribute);
-    own.into_iter().chain(NAME_ATTRIBUTES).filter_map(|attribute| text(object, attribute))
-}
-
 impl Instance {
     pub(crate) async fn read(&self, message: Bytes) -> io::Result<ReadResponse> {
         let mut request = ReadRequest::decode(message)?;
@@ -87,6 +66,9 @@ impl Instance {
             ..ReadResponse::default()
         };
         let note = Note::of(&request.private);
+        if self.proxy.settings.retries_placeholders && note.as_ref().is_some_and(Note::is_worth_a_retry) {
+            return Ok(ReadResponse { state: Some(encode(&Value::Nil)?), ..ReadResponse::default() });
+        }
         if note.as_ref().is_some_and(|note| !note.exists) {
             return Ok(unchanged);
         }
@@ -113,7 +95,7 @@ impl Instance {
     pub(crate) async fn plan(&self, message: Bytes) -> io::Result<Bytes> {
         let mut request = PlanRequest::decode(message.clone())?;
         let proposed = decode(Some(&request.proposed))?;
-        self.proxy.stack.lock().await.names.extend(names_of(&request.type_name, &proposed).map(str::to_owned));
+        self.expect(&request.type_name, &proposed, decode(Some(&request.prior))?.is_nil()).await;
         let Some(note) = Note::of(&request.private) else {
             return self.plugin.call("PlanResourceChange", &message).await;
         };
@@ -134,7 +116,15 @@ impl Instance {
     }
 
     pub(crate) async fn apply(&self, message: Bytes) -> io::Result<ApplyResponse> {
-        let mut request = ApplyRequest::decode(message)?;
+        let request = ApplyRequest::decode(message)?;
+        let (type_name, planned) = (request.type_name.clone(), decode(Some(&request.planned))?);
+        self.await_earlier_settings(&type_name, &planned).await;
+        let response = self.change(request).await;
+        self.settle(&type_name, &planned).await;
+        response
+    }
+
+    async fn change(&self, mut request: ApplyRequest) -> io::Result<ApplyResponse> {
         let prior = decode(Some(&request.prior))?;
         let planned = decode(Some(&request.planned))?;
         if let Some(note) = Note::of(&request.private) {
@@ -172,24 +162,35 @@ impl Instance {
         request.prior = encode(&literals.replaced(&prior).await)?;
         request.config = encode(&literals.replaced(&decode(Some(&request.config))?).await)?;
 
-        let (mut response, refusal) = self.attempt(&request).await?;
+        let subject = if planned.is_nil() { &prior } else { &sent };
+        let (mut response, mut refusal) = self.attempt(&request).await?;
+        if let Some(error) = errors_in(&response.diagnostics)
+            && decode(response.state.as_ref())?.is_nil()
+            && self.blame(&request.type_name, subject, &error, refusal.as_ref()).await == Blame::Stack
+        {
+            self.await_all_others().await;
+            (response, refusal) = self.attempt(&request).await?;
+        }
         let mut state = decode(response.state.as_ref())?;
         restore(&mut state, &planned, &sent);
         self.remember(&state).await;
         response.state = Some(encode(&state)?);
         let Some(error) = errors_in(&response.diagnostics) else { return Ok(response) };
 
-        let subject = if planned.is_nil() { &prior } else { &sent };
         let blame = self.blame(&request.type_name, subject, &error, refusal.as_ref()).await;
         let message = refusal.and_then(|refusal| refusal.message).unwrap_or_else(|| error.clone());
-        if !matches!(blame, Blame::Gap | Blame::Unknown) && !self.proxy.settings.is_check {
+        let exists = text(&state, "id").or(text(&state, "arn")).is_some();
+        // Only the caller knows which of a new resource's values are guesses, so it decides whether a refusal is an error.
+        let is_noted =
+            matches!(blame, Blame::Gap | Blame::Unknown) || (prior.is_nil() && (!exists || blame == Blame::Provider));
+        if !is_noted && !self.proxy.settings.is_check {
             if !error.contains(&message) {
                 // The relay has kept the message from the provider, to end its retries.
                 response.diagnostics = vec![Diagnostic::error(message)];
             }
             return Ok(response);
         }
-        let note = Note { blame, message, exists: text(&state, "id").or(text(&state, "arn")).is_some() };
+        let note = Note { blame, message, exists };
         self.placeholder(&request.type_name, planned, &state, &note).await
     }
 
@@ -202,38 +203,6 @@ impl Instance {
         let arn = found.ids.iter().find(|id| id.starts_with("arn:") && id.contains(name.trim_start_matches('/')))?;
         let id = if IDS_THAT_ARE_NAMES.contains(&type_name) { name } else { found.value.as_str()? };
         Some(Value::Map(vec![("arn".into(), arn.as_str().into()), ("id".into(), id.into())]))
-    }
-
-    /// Stacks often name their own resources by plain texts, and succeed on AWS because it is slower, or at the second attempt.
-    async fn attempt(&self, request: &ApplyRequest) -> io::Result<(ApplyResponse, Option<Refusal>)> {
-        let proxy = &self.proxy;
-        let mut retries = 0;
-        loop {
-            proxy.busy.send_modify(|busy| *busy += 1);
-            let response = self.plugin.ask::<ApplyResponse>("ApplyResourceChange", request).await;
-            proxy.busy.send_modify(|busy| *busy -= 1);
-            let response = response?;
-            let Some(error) = errors_in(&response.diagnostics) else { return Ok((response, None)) };
-            let refusal = proxy.relay.refusal_behind(&error).await;
-            let Some(Refusal { origin: Origin::Missing(id), .. }) = &refusal else { return Ok((response, refusal)) };
-            let last_part = id.rsplit([':', '/']).next().unwrap_or(id);
-            let stack = proxy.stack.lock().await;
-            let is_coming = stack.names.contains(&**id) || stack.names.contains(last_part);
-            drop(stack);
-            if !is_coming || retries == RACE_RETRIES_MAX || !decode(response.state.as_ref())?.is_nil() {
-                return Ok((response, refusal));
-            }
-            retries += 1;
-            let mut busy = proxy.busy.subscribe();
-            while !proxy.stack.lock().await.own.contains(&**id) {
-                let is_quiet = tokio::time::timeout(IDLE_MIN, busy.changed()).await.is_err();
-                if is_quiet && *busy.borrow() == 0 {
-                    // The resource that it needs may in turn be waiting for this one.
-                    retries = RACE_RETRIES_MAX;
-                    break;
-                }
-            }
-        }
     }
 
     async fn blame(&self, type_name: &str, object: &Value, error: &str, refusal: Option<&Refusal>) -> Blame {

@@ -7,6 +7,7 @@ mod changes;
 mod literals;
 mod lookups;
 mod note;
+mod order;
 mod plugin;
 mod protocol;
 mod proxy;
@@ -61,8 +62,10 @@ pub struct Settings {
     pub types: BTreeSet<String>,
     /// The stack's data sources.
     pub lookups: Vec<Lookup>,
-    /// A resource that AWS would refuse becomes a placeholder too, so that the rest of the stack can be examined.
+    /// A refused update or deletion is noted too instead of being an error, so that the rest of the stack can be examined.
     pub is_check: bool,
+    /// The last run has failed, so the placeholders that may be due to a mistake get another try.
+    pub retries_placeholders: bool,
     /// No service is created while this file is locked, because its image is still being built.
     pub build_lock: PathBuf,
 }
@@ -98,6 +101,10 @@ pub async fn run(settings_file: &Path, command: &[OsString]) -> Result<(), Failu
 
     let mut terraform = Command::new(program);
     terraform.args(arguments).env("TF_REATTACH_PROVIDERS", attachment.to_string());
+    if std::env::var_os("GOGC").is_none() {
+        // Terraform copies its whole state for each change, and would spend much of its time collecting that garbage.
+        terraform.env("GOGC", "300");
+    }
     let calls = LocalSet::new();
     let status = tokio::select! {
         status = terraform.status() => status.map_err(Failure::system(format!("can't run {}", program.display()))),

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use drydock_client::failure::Failure;
 use drydock_policy::Arn;
-use drydock_surroundings::{Invention, Kind};
+use drydock_surroundings::{Expected, Invention, Kind, definition_source};
 use rmpv::Value;
 use tokio::sync::Mutex;
 
@@ -83,7 +83,8 @@ fn replaced(replacements: &BTreeMap<String, String>, object: &Value) -> Value {
             let arn = |text| replacements.get(text).filter(|_| Arn::parse(text).is_some()).map_or(text, String::as_str);
             *value = json.split('"').map(arn).collect::<Vec<_>>().join("\"").into();
         }
-        replace_texts(value, &|text| replacements.get(text).cloned());
+        let key = |text: &str| if name == "task_definition" { definition_source(text) } else { text.to_owned() };
+        replace_texts(value, &|text| replacements.get(&key(text)).cloned());
     }
     object
 }
@@ -124,7 +125,30 @@ impl Instance {
                 proxy.literals.0.lock().await.insert(text.to_owned(), other);
             }
         }
+        if let Some(asked) = text(planned, "task_definition").filter(|_| type_name == "aws_ecs_service") {
+            let (region, expected) = (self.region_of(planned), expected_by(planned));
+            if let Some(arn) = proxy.surroundings.task_definition(region, asked, &expected).await? {
+                proxy.literals.0.lock().await.insert(definition_source(asked), arn);
+            }
+        }
         Ok(())
+    }
+}
+
+fn expected_by(service: &Value) -> Expected {
+    fn blocks<'a>(object: &'a Value, name: &str) -> impl Iterator<Item = &'a Value> + use<'a> {
+        object[name].as_array().into_iter().flatten()
+    }
+    let targets = blocks(service, "load_balancer").chain(blocks(service, "service_registries"));
+    let port = |target| {
+        Some((text(target, "container_name")?.to_owned(), target["container_port"].as_u64()?.try_into().ok()?))
+    };
+    let offers = blocks(service, "service_connect_configuration").flat_map(|connect| blocks(connect, "service"));
+    Expected {
+        service: text(service, "name").unwrap_or_default().to_owned(),
+        is_awsvpc: blocks(service, "network_configuration").next().is_some(),
+        ports: targets.filter_map(port).collect(),
+        port_names: offers.filter_map(|offer| Some(text(offer, "port_name")?.to_owned())).collect(),
     }
 }
 

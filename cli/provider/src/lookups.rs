@@ -75,6 +75,8 @@ const CONTENTS: [(&str, &[&str]); 2] =
     [("aws_secretsmanager_secret_version", &["secret_string"]), ("aws_ssm_parameter", &["value", "insecure_value"])];
 /// The provider looks for a certificate for a minute before it gives up, so it isn't asked.
 const CERTIFICATE: &str = "aws_acm_certificate";
+/// It looks for a policy for two minutes, so the stand-in is created first.
+const POLICY: &str = "aws_iam_policy";
 const SECRET_VERSION: &str = "aws_secretsmanager_secret_version";
 
 /// These only compute, so their errors are mistakes in the stack.
@@ -111,15 +113,15 @@ impl Instance {
     pub(crate) async fn look_up(&self, message: &Bytes) -> io::Result<LookupResponse> {
         let ConfigRequest { type_name, config } = ConfigRequest::decode(message.clone())?;
         let ask = async || io::Result::Ok(LookupResponse::decode(self.plugin.call("ReadDataSource", message).await?)?);
+        let config = decode(Some(&config))?;
+        let usage = usage(&self.proxy.settings.lookups, &type_name, &config);
         // A stand-in secret may exist already, and lack the keys that this block reads.
-        if ![CERTIFICATE, SECRET_VERSION].contains(&&*type_name) {
+        if ![CERTIFICATE, POLICY, SECRET_VERSION].contains(&&*type_name) {
             let response = ask().await?;
-            if is_computation(&type_name) || !finds_nothing(&type_name, &response)? {
+            if is_computation(&type_name) || !finds_nothing(&usage, &response)? {
                 return Ok(response);
             }
         }
-        let config = decode(Some(&config))?;
-        let usage = usage(&self.proxy.settings.lookups, &type_name, &config);
         let query =
             Query { instance: self, config, usage, schema: self.proxy.plugins.lookup_schema(&type_name).await? };
         let failed = |failure: Failure| {
@@ -133,7 +135,7 @@ impl Instance {
         // A stand-in that has the wanted name is found now, with all its attributes.
         if !known.is_empty() && type_name != CERTIFICATE {
             let response = ask().await?;
-            if !finds_nothing(&type_name, &response)? {
+            if !finds_nothing(&query.usage, &response)? {
                 return Ok(response);
             }
         }
@@ -144,12 +146,19 @@ impl Instance {
     }
 }
 
-fn finds_nothing(type_name: &str, response: &LookupResponse) -> io::Result<bool> {
+/// A lookup of several resources succeeds with empty lists, but its stack usually expects at least one resource.
+fn finds_nothing(usage: &Lookup, response: &LookupResponse) -> io::Result<bool> {
     if errors_in(&response.diagnostics).is_some() {
         return Ok(true);
     }
-    let is_list = LISTS.iter().any(|(list, _)| *list == type_name);
-    Ok(is_list && decode(response.state.as_ref())?["ids"].as_array().is_none_or(Vec::is_empty))
+    let state = decode(response.state.as_ref())?;
+    let is_empty = |name: &str| state[name].as_array().is_some_and(Vec::is_empty);
+    if LISTS.iter().any(|(list, _)| *list == usage.type_name) {
+        return Ok(state["ids"].is_nil() || is_empty("ids"));
+    }
+    // Drydock doesn't know the addresses in AWS's prefix lists.
+    let is_plural = usage.type_name.ends_with('s') || usage.type_name.ends_with("_prefix_list");
+    Ok(is_plural && !usage.attributes.is_empty() && usage.attributes.keys().all(|name| is_empty(name)))
 }
 
 impl Query<'_> {
@@ -261,11 +270,17 @@ mod tests {
                 diagnostics: Vec::new(),
             })
         };
-        assert!(finds_nothing("aws_subnets", &response(json!([]))?)?);
-        assert!(!finds_nothing("aws_subnets", &response(json!(["subnet-1"]))?)?);
-        assert!(!finds_nothing("aws_instances", &response(json!([]))?)?);
+        let reading = |type_name: &str, attribute: &str| Lookup {
+            type_name: type_name.to_owned(),
+            ..block("", "", attribute, Shape::Any)
+        };
+        assert!(finds_nothing(&reading("aws_subnets", "id"), &response(json!([]))?)?);
+        assert!(!finds_nothing(&reading("aws_subnets", "ids"), &response(json!(["subnet-1"]))?)?);
+        assert!(finds_nothing(&reading("aws_instances", "ids"), &response(json!([]))?)?);
+        assert!(!finds_nothing(&reading("aws_instances", "id"), &response(json!([]))?)?);
+        assert!(!finds_nothing(&reading("aws_instance", "ids"), &response(json!([]))?)?);
         let failed = LookupResponse { state: None, diagnostics: vec![Diagnostic::error("No.".to_owned())] };
-        assert!(finds_nothing("aws_vpc", &failed)?);
+        assert!(finds_nothing(&reading("aws_vpc", "id"), &failed)?);
         assert_eq!(["aws_iam_policy_document", "aws_arn", "aws_iam_policy"].map(is_computation), [true, true, false]);
         Ok(())
     }

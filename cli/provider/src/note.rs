@@ -19,7 +19,9 @@ pub enum Blame {
     Gap,
     /// The failure rests on a stand-in, or on something that only the real account has.
     Unknown,
-    /// The cluster couldn't serve the request, or the provider has failed for a reason of its own.
+    /// The provider has failed although the cluster has refused nothing. It may have missed something in a response.
+    Provider,
+    /// The cluster couldn't serve the request.
     Machine,
 }
 
@@ -39,6 +41,11 @@ impl Note {
     #[must_use]
     pub fn of(private: &[u8]) -> Option<Self> {
         serde_json::from_slice(private.strip_prefix(PREFIX)?).ok()
+    }
+
+    /// Whether the resource is absent for a reason that a corrected file can remove.
+    pub(crate) fn is_worth_a_retry(&self) -> bool {
+        !self.exists && self.blame != Blame::Gap
     }
 
     pub(crate) fn to_private(&self) -> Bytes {

@@ -43,6 +43,8 @@ pub(crate) struct Stack {
     pub(crate) own: BTreeSet<String>,
     /// The names that its resources have, or will get.
     pub(crate) names: BTreeSet<String>,
+    /// The names and the types of the resources that are yet to be created. Resources of different types often share a name.
+    pub(crate) coming: BTreeSet<(String, String)>,
 }
 
 impl Proxy {

@@ -86,7 +86,7 @@ pub(crate) struct Circumstances<'a> {
 impl Circumstances<'_> {
     pub(crate) fn blame(&self) -> Blame {
         let Some(refusal) = self.refusal else {
-            return if self.has_unknowns { Blame::Unknown } else { Blame::Machine };
+            return if self.has_unknowns { Blame::Unknown } else { Blame::Provider };
         };
         // The provider's own words quote the resource's name, so only the cluster's message shows what the refusal is about.
         let message = refusal.message.as_deref().unwrap_or(self.error);
@@ -191,7 +191,7 @@ mod tests {
         ] {
             assert_eq!(blame(Some(origin), "No.", |_| {}), expected, "{origin}");
         }
-        assert_eq!(blame(None, "No.", |_| {}), Blame::Machine);
+        assert_eq!(blame(None, "No.", |_| {}), Blame::Provider);
     }
 
     #[test]

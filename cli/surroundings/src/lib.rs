@@ -12,6 +12,7 @@ mod need;
 mod surroundings;
 mod values;
 
+pub use cluster::{Expected, definition_source};
 pub use drydock_cloudformation::placeholder::is_placeholder;
 pub use kind::{DOMAIN, Kind, StandIn};
 pub use ledger::Invention;

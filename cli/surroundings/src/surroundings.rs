@@ -11,7 +11,7 @@ use drydock_proto::ecs::TaskDefinition;
 use serde_json::Value;
 use tokio::sync::Mutex;
 
-use crate::cluster::Visit;
+use crate::cluster::{Expected, Visit};
 use crate::given::Given;
 use crate::kind::{Kind, StandIn};
 use crate::ledger::{self, Invention, Ledger};
@@ -104,6 +104,20 @@ impl Surroundings {
     /// The cluster doesn't respond, or the ledger can't be written.
     pub async fn supply_tasks(&self, region: &str, definition: &TaskDefinition) -> Result<bool, Failure> {
         self.visit(region, async |visit| visit.supply_tasks(definition).await).await
+    }
+
+    /// Takes the task definition that a service names. If the cluster lacks it, returns the ARN of the family's latest revision, or else of
+    /// a stand-in.
+    ///
+    /// # Errors
+    /// The cluster refuses the stand-in, or the ledger can't be written.
+    pub async fn task_definition(
+        &self,
+        region: &str,
+        asked: &str,
+        expected: &Expected,
+    ) -> Result<Option<String>, Failure> {
+        self.visit(region, async |visit| visit.task_definition(asked, expected).await).await
     }
 
     /// Gives a cluster container instances, unless it has some or the region has an Auto Scaling group that may launch them.

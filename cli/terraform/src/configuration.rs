@@ -81,6 +81,8 @@ pub struct Configuration {
     pub(crate) values: Values,
     /// The sources among the values that the user hasn't chosen.
     pub(crate) assumed: BTreeSet<String>,
+    /// The root variables whose defaults don't count.
+    pub(crate) blanks: BTreeSet<String>,
     pub(crate) facts: Vec<Fact>,
     pub(crate) uses: Uses,
     blocks: OnceCell<Vec<Block>>,
@@ -107,7 +109,8 @@ impl Configuration {
         let graph = Graph::new(instances);
         let facts = evaluate(&graph, &values);
         let uses = Uses::of(&graph, &facts, &values);
-        let mut configuration = Self { graph, values, assumed: BTreeSet::new(), facts, uses, blocks: OnceCell::new() };
+        let (assumed, blanks) = (BTreeSet::new(), BTreeSet::new());
+        let mut configuration = Self { graph, values, assumed, blanks, facts, uses, blocks: OnceCell::new() };
         let uses_workspace =
             configuration.graph.instances.iter().any(|instance| !instance.module.workspace_references.is_empty());
         if uses_workspace
@@ -132,7 +135,8 @@ impl Configuration {
     pub fn unset(&self) -> Vec<Unset> {
         let mut unset = Vec::new();
         for (index, variable) in self.vertices("variable").filter(|(_, variable)| variable.instance == 0) {
-            if variable.node.child("default").is_none() && !self.values.contains_key(&variable.address) {
+            let is_required = variable.node.child("default").is_none() || self.blanks.contains(&variable.address);
+            if is_required && !self.values.contains_key(&variable.address) {
                 let demand = &self.uses.demands[index];
                 let need = demand.need(&[variable.node.label(0).to_owned()]);
                 let is_early =
@@ -189,7 +193,7 @@ impl Configuration {
         self.regions().next()?.text().filter(|region| !region.is_empty())
     }
 
-    fn vertices<'a>(&'a self, kind: &'a str) -> impl Iterator<Item = (usize, &'a Vertex)> {
+    pub(crate) fn vertices<'a>(&'a self, kind: &'a str) -> impl Iterator<Item = (usize, &'a Vertex)> {
         self.graph.vertices.iter().enumerate().filter(move |(_, vertex)| vertex.kind() == kind)
     }
 
@@ -223,11 +227,16 @@ impl Configuration {
         calls.map(|call| self.facts[call].clone()).chain([self.scope(vertex).repetition(&vertex.node)]).collect()
     }
 
+    pub(crate) fn existence(&self, vertex: &Vertex) -> Inputs {
+        let repetitions = self.repetitions(vertex);
+        repetitions.iter().fold(Marks::default(), |marks, fact| marks.and(&fact.outline())).deciding().inputs()
+    }
+
     pub(crate) fn may_exist(&self, vertex: &Vertex) -> bool {
         self.repetitions(vertex).iter().all(|repetition| repetition.number().or(repetition.length()) != Some(0))
     }
 
-    fn place(&self, vertex: &Vertex) -> (PathBuf, RangeInclusive<usize>) {
+    pub(crate) fn place(&self, vertex: &Vertex) -> (PathBuf, RangeInclusive<usize>) {
         let Instance { folder, module, .. } = &self.graph.instances[vertex.instance];
         let start = module.place(vertex.node.span.start);
         (folder.join(start.file), start.line..=module.place(vertex.node.span.end - 1).line)
@@ -278,8 +287,6 @@ impl Configuration {
             let marks = arguments.entry(setting.setting()).or_default();
             *marks = scope.marks(setting).and(marks);
         }
-        let existence =
-            self.repetitions(vertex).iter().fold(Marks::default(), |marks, fact| marks.and(&fact.outline()));
         let (file, lines) = self.place(vertex);
         let caller = |inner: &&Vertex| self.graph.callers[inner.instance].map(|call| &self.graph.vertices[call]);
         let calls = std::iter::successors(caller(&vertex), caller).map(|call| self.place(call));
@@ -289,7 +296,7 @@ impl Configuration {
             type_name: vertex.node.label(0).to_owned(),
             file,
             lines,
-            existence: existence.deciding().inputs(),
+            existence: self.existence(vertex),
             arguments: arguments.into_iter().map(|(name, marks)| (name.to_owned(), marks.inputs())).collect(),
         }
     }
@@ -320,7 +327,7 @@ impl Configuration {
         replacements
     }
 
-    /// What to invent for the replaced blocks.
+    /// What to invent for the replaced blocks and the repaired expressions.
     #[must_use]
     pub fn substitutes(&self) -> Vec<Substitute> {
         let substitutes = self.replacements().into_iter().map(|(source, (vertices, mut demand))| {
@@ -350,7 +357,21 @@ impl Configuration {
                 state_hints: is_remote_state.then(|| self.state_hints(vertices[0], block)),
             }
         });
-        substitutes.collect()
+        substitutes.chain(self.mended_values()).collect()
+    }
+
+    /// What to invent for the repaired expressions.
+    fn mended_values(&self) -> impl Iterator<Item = Substitute> {
+        let mut demands: BTreeMap<&str, Demand> = BTreeMap::new();
+        for (position, mend) in &self.graph.mends {
+            demands.entry(&mend.source).or_default().merge(self.uses.probes[position].demand.clone());
+        }
+        demands.into_iter().map(|(source, demand)| Substitute {
+            source: source.to_owned(),
+            need: demand.need(&[]),
+            is_used: true,
+            state_hints: None,
+        })
     }
 
     fn state_hints(&self, vertex: &Vertex, block: &Node) -> Vec<String> {

@@ -11,7 +11,8 @@ use crate::edits::{Change, Edit, quoted};
 use crate::facts::Role;
 use crate::graph::{Instance, Vertex};
 use crate::module::{Module, Remark};
-use crate::rules::local_name;
+use crate::repairs::{Mend, Method};
+use crate::rules::{OUTDATED_PROVIDER, local_name};
 use crate::syntax::{Node, Span};
 use crate::uses::{FileUse, Reading};
 use crate::version;
@@ -61,6 +62,12 @@ impl Module {
     #[must_use]
     pub fn excludes_version(&self, setting: Setting<'_>) -> bool {
         self.unmet_versions(setting).next().is_some()
+    }
+
+    /// Whether it runs with another version of Terraform or of the AWS provider than it asks for.
+    #[must_use]
+    pub fn needs_other_version(&self, setting: Setting<'_>) -> bool {
+        self.excludes_version(setting) || self.omissions.iter().any(|(_, name)| name == OUTDATED_PROVIDER)
     }
 
     fn edits_in(&self, setting: Setting<'_>) -> Vec<Edit> {
@@ -131,6 +138,21 @@ impl Draft<'_> {
             instance
         };
         self.locals.insert(local_name(&block.address), all);
+    }
+
+    fn mend(&mut self, mend: &Mend, value: Option<&Value>) {
+        let (name, value) = mend.local(value);
+        let change = match mend.method {
+            Method::Catch => Change::Wrap("try(".to_owned(), format!(", local.{name})")),
+            Method::CatchNull => Change::Wrap(
+                "try([for drydock_value in [".to_owned(),
+                format!("] : drydock_value if drydock_value != null][0], local.{name})"),
+            ),
+            // The expression stays, so that the resources keep their order.
+            Method::Replace => Change::Wrap(format!("[local.{name}, try("), ", null)][0]".to_owned()),
+        };
+        self.edits.push((mend.span.clone(), change));
+        self.locals.insert(name, value);
     }
 
     fn supply(&mut self, file: &FileUse, is_written: bool, stand_ins: &Path) {
@@ -227,6 +249,9 @@ impl Configuration {
         }
         for (source, (vertices, demand)) in self.replacements() {
             edit(vertices[0].instance, &|draft| draft.replace(vertices[0], &demand, invented.get(&source)));
+        }
+        for ((instance, ..), mend) in &self.graph.mends {
+            edit(*instance, &|draft| draft.mend(mend, invented.get(&mend.source)));
         }
         let mut files = BTreeMap::new();
         for (folder, Draft { module, edits, locals }) in drafts {

@@ -12,6 +12,8 @@ use crate::syntax::Span;
 pub(crate) enum Change {
     /// Leaves out a block or an argument.
     Remove,
+    /// Puts these texts before and after an expression.
+    Wrap(String, String),
     /// Replaces an argument's whole value by this expression, in which `drydock_value` is the original value.
     MapValue(String),
     /// The same for a part of an expression. It may be inside a string of JSON, so the expression must have no quotes.
@@ -100,6 +102,9 @@ impl File {
             let mapped = |value: String, mapping| format!("[for drydock_value in [{value}] : {mapping}][0]");
             let replacement = match change {
                 Change::Remove => String::new(),
+                Change::Wrap(before, after) => {
+                    [before, &self.apply(part.clone(), inner), after].map(String::as_str).concat()
+                }
                 Change::Replace(text) => text.clone(),
                 Change::MapValue(mapping) if self.is_json() => {
                     let value = self.as_hcl(self.apply(part.clone(), inner));

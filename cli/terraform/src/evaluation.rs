@@ -1,22 +1,25 @@
 //! Evaluates expressions as far as that is possible without Terraform. It reads the documents that they decode.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use hcl_edit::expr::BinaryOperator;
 use serde_json::Value;
 
 use crate::configuration::WORKSPACE;
-use crate::facts::{Fact, Known, Marks, Role, marks_of};
+use crate::facts::{Fact, Known, Marks, PAYLOADS, Role, marks_of};
 use crate::graph::{Graph, Vertex};
 use crate::rules::is_workspace;
-use crate::syntax::{EXPANSION, Expr, For, Form, Node, Reference, Step, parse_expression};
+use crate::syntax::{EXPANSION, Expr, For, Form, Node, Reference, Step, parse_expression, parse_template};
+use crate::uses::json_key;
 use crate::variables::literal;
 
 /// A larger template or document counts as unknown.
 const FILE_BYTES_MAX: u64 = 1 << 20;
 /// A longer string or list counts as unknown.
 const LENGTH_MAX: usize = 4096;
+/// This name is bound while a template's file is being followed.
+const TEMPLATE_MARK: &str = "(template)";
 
 /// The values of root variables and of the workspace, by their sources.
 pub(crate) type Values = BTreeMap<String, Value>;
@@ -155,6 +158,14 @@ impl<'a> Scope<'a> {
     }
 
     pub(crate) fn evaluate(&mut self, expr: &Expr) -> Fact {
+        let fact = self.as_written(expr);
+        match self.graph.mends.get(&(self.instance, expr.span.start, expr.span.end)) {
+            Some(mend) => Fact::unknown(&Marks::one(Role::Deciding, &mend.source).and(&fact.all)),
+            None => fact,
+        }
+    }
+
+    fn as_written(&mut self, expr: &Expr) -> Fact {
         match &expr.form {
             Form::Literal(value) => value.into(),
             Form::Name(name) => self.binding(name).map(|index| self.bindings[index].1.clone()).unwrap_or_default(),
@@ -255,6 +266,10 @@ impl<'a> Scope<'a> {
     fn each(&mut self, each: &For) -> Fact {
         let depth = self.bindings.len();
         let collection = self.enter_loop(each);
+        if drops_nulls(each) {
+            self.bindings.truncate(depth);
+            return collection;
+        }
         let [key, condition] = [&each.key, &each.condition]
             .map(|part| part.as_ref().map(|part| self.evaluate(part).all).unwrap_or_default());
         let value = self.evaluate(&each.value);
@@ -276,6 +291,40 @@ impl<'a> Scope<'a> {
         let file = self.locate(path.text()?);
         file.metadata().ok().filter(|metadata| metadata.is_file() && metadata.len() <= FILE_BYTES_MAX)?;
         std::fs::read_to_string(file).ok()
+    }
+
+    /// The result of `templatefile`, of which only the marks are known.
+    fn rendered(&mut self, path: &Fact, variables: &Fact) -> Option<Fact> {
+        let template = self.template_at(path)?;
+        let Form::Template(parts) = &template.form else { return None };
+        let depth = self.bindings.len();
+        self.bind_template(&template, variables);
+        let mut marks = path.all.clone();
+        for (position, part) in parts.iter().enumerate() {
+            let before = position.checked_sub(1).and_then(|position| parts[position].text()).unwrap_or("");
+            // The key of a value that has several interpolations is in front of the first.
+            let line_start = parts[..position].iter().rev().filter_map(Expr::text).find(|text| text.contains('\n'));
+            let line = line_start.unwrap_or(before).rsplit('\n').next().unwrap_or_default().trim_start();
+            let key = json_key(before).map(|(key, _)| key).or_else(|| line.strip_prefix('"')?.split('"').next());
+            let own = self.evaluate(part).all;
+            marks = marks.and(&if key.is_some_and(|key| PAYLOADS.contains(&key)) { own.carried() } else { own });
+        }
+        self.bindings.truncate(depth);
+        Some(Fact::unknown(&marks))
+    }
+
+    /// Templates may include each other without end, so only the outermost is read. Its parts get no positions, so that none of them is
+    /// edited.
+    pub(crate) fn template_at(&self, path: &Fact) -> Option<Expr> {
+        parse_template(&self.read(path).filter(|_| self.binding(TEMPLATE_MARK).is_none())?, &|_| 0)
+    }
+
+    /// Binds a template's variables, and then [`TEMPLATE_MARK`]. Returns the variables' names.
+    pub(crate) fn bind_template(&mut self, template: &Expr, variables: &Fact) -> BTreeSet<String> {
+        let names = free_names(template);
+        let facts = names.iter().map(|name| (name.clone(), variables.field(name)));
+        self.bindings.extend(facts.chain([(TEMPLATE_MARK.to_owned(), Fact::default())]));
+        names
     }
 
     /// `None` if only Terraform can tell.
@@ -328,12 +377,25 @@ impl<'a> Scope<'a> {
             ("join", [separator, Fact { known: Known::List(items), .. }]) => {
                 joined(&items.iter().flat_map(|item| [separator.clone(), item.clone()]).skip(1).collect::<Vec<_>>())
             }
+            ("jsonencode", [value]) => return Some(Fact::unknown(&value.encoded_marks())),
+            ("templatefile", [path, variables]) => return self.rendered(path, variables),
             ("file", [path]) => Fact::scalar(self.read(path)?),
+            ("jsondecode", [text]) if text.text().is_none() => return Some(Fact::unknown(&text.all.unpacked())),
             ("jsondecode" | "yamldecode", [text]) => Fact::from(&decoded(name, text.text()?)?),
             _ => return None,
         };
         Some(result.with(&marks_of(facts)))
     }
+}
+
+/// Whether a loop has the form `{ for k, v in object : k => v if v != null }`, with which modules finish a container's definition.
+fn drops_nulls(each: &For) -> bool {
+    let is_name = |expr: &Expr, name: &str| matches!(&expr.form, Form::Name(own) if own == name);
+    let Some(Expr { form: Form::Binary(BinaryOperator::NotEq, sides), .. }) = &each.condition else { return false };
+    each.key.as_ref().is_some_and(|key| is_name(key, &each.key_name))
+        && is_name(&each.value, &each.value_name)
+        && is_name(&sides[0], &each.value_name)
+        && matches!(sides[1].form, Form::Literal(Value::Null))
 }
 
 fn decoded(function: &str, text: &str) -> Option<Value> {
@@ -393,4 +455,19 @@ fn binary(operator: BinaryOperator, left: &Fact, right: &Fact) -> Fact {
         _ => return Fact::unknown(&marks),
     };
     result.map(Fact::scalar).unwrap_or_default().with(&marks.deciding())
+}
+
+/// The names in a template that none of its loops binds.
+fn free_names(template: &Expr) -> BTreeSet<String> {
+    match &template.form {
+        Form::Name(name) => [name.clone()].into(),
+        Form::For(each) => {
+            let inner = [&each.value].into_iter().chain(&each.key).chain(&each.condition).flat_map(free_names);
+            inner
+                .filter(|name| *name != each.key_name && *name != each.value_name)
+                .chain(free_names(&each.collection))
+                .collect()
+        }
+        _ => template.parts().into_iter().flat_map(free_names).collect(),
+    }
 }

@@ -8,6 +8,9 @@ use serde_json::Value;
 /// A value with more alternatives counts as unknown.
 const ALTERNATIVES_MAX: usize = 64;
 
+/// The fields of a container's definition, and of its variables, that only the application reads.
+pub(crate) const PAYLOADS: [&str; 5] = ["command", "dockerLabels", "entryPoint", "environment", "value"];
+
 /// What an expression rests on, through locals, variables, outputs and the arguments of data sources, but not through the arguments
 /// of other managed resources.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -16,6 +19,8 @@ pub struct Inputs {
     pub sources: BTreeSet<String>,
     /// Those of them that are in a condition, a comparison, an index or key, a `lookup()`, a `for_each` or a `count`.
     pub deciding: BTreeSet<String>,
+    /// The sources that only reach the variables, commands and labels in a document of JSON. They aren't among the others.
+    pub carried: BTreeSet<String>,
     /// The addresses of managed blocks.
     pub resources: BTreeSet<String>,
 }
@@ -24,6 +29,7 @@ pub struct Inputs {
 pub(crate) enum Role {
     Source,
     Deciding,
+    Carried,
     Resource,
 }
 
@@ -54,10 +60,21 @@ impl Marks {
     }
 
     pub(crate) fn deciding(&self) -> Self {
-        let decide = |(role, name): &(Role, Rc<str>)| {
-            (if *role == Role::Source { Role::Deciding } else { *role }, Rc::clone(name))
-        };
-        Self(self.0.as_ref().map(|marks| Rc::new(marks.iter().map(decide).collect())))
+        self.with_roles(|role| if role == Role::Source { Role::Deciding } else { role })
+    }
+
+    pub(crate) fn carried(&self) -> Self {
+        self.with_roles(|role| if role == Role::Resource { role } else { Role::Carried })
+    }
+
+    /// A document that is decoded may be used in any way.
+    pub(crate) fn unpacked(&self) -> Self {
+        self.with_roles(|role| if role == Role::Carried { Role::Deciding } else { role })
+    }
+
+    fn with_roles(&self, change: impl Fn(Role) -> Role) -> Self {
+        let changed = |(role, name): &Mark| (change(*role), Rc::clone(name));
+        Self(self.0.as_ref().map(|marks| Rc::new(marks.iter().map(changed).collect())))
     }
 
     pub(crate) fn inputs(&self) -> Inputs {
@@ -67,6 +84,7 @@ impl Marks {
         Inputs {
             sources: names(&[Role::Source, Role::Deciding]),
             deciding: names(&[Role::Deciding]),
+            carried: names(&[Role::Carried]),
             resources: names(&[Role::Resource]),
         }
     }
@@ -162,6 +180,20 @@ impl Fact {
 
     pub(crate) fn with(self, marks: &Marks) -> Self {
         Self { known: self.known, own: self.own.and(marks), all: self.all.and(marks) }
+    }
+
+    /// What the value's JSON rests on.
+    pub(crate) fn encoded_marks(&self) -> Marks {
+        let of_field = |(name, field): (&String, &Self)| {
+            if PAYLOADS.contains(&&**name) { field.all.carried() } else { field.encoded_marks() }
+        };
+        let parts: Vec<Marks> = match &self.known {
+            Known::Object(fields) => fields.iter().map(of_field).collect(),
+            Known::List(parts) | Known::Either(parts) => parts.iter().map(Self::encoded_marks).collect(),
+            Known::Items(item) => vec![item.encoded_marks()],
+            _ => return self.all.clone(),
+        };
+        parts.iter().fold(self.own.clone(), Marks::and)
     }
 
     /// What a collection's size and keys rest on.

@@ -5,16 +5,13 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use crate::demand::{Collection, Demand, Primitive};
-use crate::facts::Fact;
-use crate::syntax::{EXPANSION, Expr, Form, parse_template};
+use crate::syntax::{EXPANSION, Expr, Form};
 use crate::uses::{Mood, Reading, Walk};
 
 /// `{}` in Base64, which is both a text and a document.
 const ENCODED_OBJECT: &str = "e30=";
 /// A longer `length` in a comparison is taken for that of a string.
 const LIST_LENGTH_MAX: usize = 6;
-/// This name is bound while a template's file is being followed.
-const TEMPLATE_MARK: &str = "(template)";
 
 fn text() -> Demand {
     Demand::of(Primitive::Text)
@@ -199,15 +196,9 @@ impl Walk<'_> {
     fn template_file(&mut self, path: &Expr, variables: &Expr) {
         self.path_of_file(path);
         let (path, given) = (self.scope.evaluate(path), self.scope.evaluate(variables));
-        // Templates may include each other without end, so only the outermost is read.
-        let text = self.scope.read(&path).filter(|_| self.scope.binding(TEMPLATE_MARK).is_none());
-        // The template's parts get no positions, so that none of them is edited.
-        let template = text.and_then(|text| parse_template(&text, &|_| 0));
         let mut demand = Demand { collection: Collection::Map, ..Demand::default() };
-        if let Some(template) = template {
-            let names = free_names(&template);
-            let facts = names.iter().map(|name| (name.clone(), given.field(name)));
-            self.scope.bindings.extend(facts.chain([(TEMPLATE_MARK.to_owned(), Fact::default())]));
+        if let Some(template) = self.scope.template_at(&path) {
+            let names = self.scope.bind_template(&template, &given);
             self.push(&template, Demand::default());
             self.unbind();
             for name in names.into_iter().rev() {
@@ -216,20 +207,5 @@ impl Walk<'_> {
             }
         }
         self.push(variables, demand);
-    }
-}
-
-/// The names in a template that none of its loops binds.
-fn free_names(template: &Expr) -> BTreeSet<String> {
-    match &template.form {
-        Form::Name(name) => [name.clone()].into(),
-        Form::For(each) => {
-            let inner = [&each.value].into_iter().chain(&each.key).chain(&each.condition).flat_map(free_names);
-            inner
-                .filter(|name| *name != each.key_name && *name != each.value_name)
-                .chain(free_names(&each.collection))
-                .collect()
-        }
-        _ => template.parts().into_iter().flat_map(free_names).collect(),
     }
 }

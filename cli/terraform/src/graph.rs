@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::rc::Rc;
 
 use crate::module::Module;
+use crate::repairs::Mend;
 use crate::syntax::{Expr, Node, Reference, Step};
 
 /// The arguments that say how a block is run. Their values never reach the provider.
@@ -51,6 +52,9 @@ impl Vertex {
     }
 }
 
+/// An instance, and the start and the end of an expression in its module.
+pub(crate) type Position = (usize, usize, usize);
+
 #[derive(Debug)]
 pub(crate) struct Graph {
     /// The root is the first.
@@ -60,6 +64,7 @@ pub(crate) struct Graph {
     pub(crate) order: Vec<usize>,
     /// For each instance, the vertex of its call.
     pub(crate) callers: Vec<Option<usize>>,
+    pub(crate) mends: BTreeMap<Position, Mend>,
     /// For each instance, its vertices by address.
     addresses: Vec<BTreeMap<String, usize>>,
     /// The instance that each call creates.
@@ -85,7 +90,8 @@ impl Graph {
         };
         let callers: Vec<Option<usize>> = instances.iter().map(caller).collect();
         let callees = callers.iter().zip(0..).filter_map(|(call, instance)| Some(((*call)?, instance))).collect();
-        let mut graph = Self { instances, vertices, order: Vec::new(), callers, addresses, callees };
+        let mut graph =
+            Self { instances, vertices, order: Vec::new(), callers, mends: BTreeMap::new(), addresses, callees };
         graph.order = graph.sorted();
         graph
     }

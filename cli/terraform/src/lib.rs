@@ -15,6 +15,7 @@ mod json;
 mod module;
 mod providers;
 mod remote_state;
+mod repairs;
 mod rules;
 mod syntax;
 #[cfg(test)]
@@ -29,6 +30,8 @@ pub use edits::quoted;
 pub use facts::Inputs;
 pub use graph::Instance;
 pub use module::{Module, Place, Reader, Remark};
-pub use providers::{LockedProvider, is_allowed_provider, locked_providers, without_replaced_providers};
+pub use providers::{LockedProvider, is_allowed_provider, locked_providers, usable_lock};
+pub use repairs::{Diagnosis, Fault, Mend, Repair};
+pub use rules::OUTDATED_PROVIDER;
 pub use syntax::SyntaxError;
 pub use variables::read_variables;

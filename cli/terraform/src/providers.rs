@@ -3,6 +3,7 @@
 
 use crate::edits::{Change, File};
 use crate::syntax::{Expr, Node, SyntaxError, parse_hcl};
+use crate::version::stays_below;
 
 /// Providers whose resources only compute values, or call the AWS endpoint.
 const HARMLESS_PROVIDERS: [&str; 6] = ["aws", "cloudinit", "null", "random", "time", "tls"];
@@ -16,6 +17,10 @@ pub(crate) const WRITERS: [(&str, &str); 4] = [
     ("local_sensitive_file", "filename"),
     ("template_dir", "destination_dir"),
 ];
+/// Earlier major versions of the AWS provider can't be led to the cluster.
+pub(crate) const AWS_MAJOR_MIN: u64 = 4;
+/// This version takes their place. It is the last that accepts their arguments.
+pub(crate) const AWS_FOR_OLD_STACKS: &str = "4.67.0";
 const LOCK_FILE: &str = ".terraform.lock.hcl";
 
 /// The usual name of an allowed provider. Takes a source such as `hashicorp/aws`, with or without its registry.
@@ -81,12 +86,22 @@ pub fn locked_providers(lock: &str) -> Result<Vec<LockedProvider>, SyntaxError> 
     Ok(providers.collect())
 }
 
-/// A lock file with only the allowed providers.
+/// A lock file with only the allowed providers, and with a usable version of the AWS provider.
 ///
 /// # Errors
 /// The file isn't valid HCL.
-pub fn without_replaced_providers(lock: &str) -> Result<String, SyntaxError> {
-    let replaced = entries(lock)?.filter(|entry| !is_allowed_provider(entry.label(0)));
-    let edits: Vec<_> = replaced.map(|entry| (entry.span, Change::Remove)).collect();
+pub fn usable_lock(lock: &str) -> Result<String, SyntaxError> {
+    let edit = |entry: Node| {
+        let version = entry.argument("version").and_then(Expr::text).unwrap_or("");
+        let change = match allowed_name(entry.label(0)) {
+            None => Change::Remove,
+            Some("aws") if stays_below(version, AWS_MAJOR_MIN) => {
+                Change::Replace(format!("provider \"{}\" {{ version = \"{AWS_FOR_OLD_STACKS}\" }}", entry.label(0)))
+            }
+            Some(_) => return None,
+        };
+        Some((entry.span, change))
+    };
+    let edits: Vec<_> = entries(lock)?.filter_map(edit).collect();
     Ok(File::new(LOCK_FILE.to_owned(), lock.to_owned(), 0).edited(&edits))
 }

@@ -5,12 +5,15 @@ use std::collections::BTreeMap;
 
 use crate::edits::{Change, File};
 use crate::module::{Module, address_of};
-use crate::providers::{WRITERS, implied_provider, may_run};
+use crate::providers::{AWS_FOR_OLD_STACKS, AWS_MAJOR_MIN, WRITERS, implied_provider, may_run};
 use crate::syntax::{Expr, Form, Node, address_length};
+use crate::version::stays_below;
 
 /// All other settings of a provider choose credentials, accounts, endpoints or the way to them.
 const PROVIDER_SETTINGS: [&str; 7] =
     ["alias", "default_tags", "for_each", "ignore_tags", "region", "skip_region_validation", "version"];
+/// The name under which a replaced constraint on the AWS provider is listed.
+pub const OUTDATED_PROVIDER: &str = "the AWS provider's version";
 const RESOURCE_MODES: [&str; 4] = ["resource", "data", "ephemeral", "action"];
 
 /// The local that replaces the block at an address.
@@ -82,12 +85,35 @@ impl Judge<'_> {
         self.module.requirements.insert(format!("{requirement:?} {:?}", ["source", "version"].map(text)));
     }
 
+    /// Replaces a constraint that admits only outdated versions of the AWS provider.
+    fn renew(&mut self, local_name: &str, version: Option<&Expr>) {
+        let is_outdated = |version: &&Expr| version.text().is_some_and(|text| stays_below(text, AWS_MAJOR_MIN));
+        if let Some(version) = version.filter(is_outdated).filter(|_| self.module.provider(local_name) == Some("aws")) {
+            self.module.edits.push((version.span.clone(), Change::Replace(crate::quoted(AWS_FOR_OLD_STACKS))));
+            self.module.omissions.push((self.module.place(version.span.start), OUTDATED_PROVIDER.to_owned()));
+        }
+    }
+
+    /// Terraform 0.11 had its types in quotes, which later versions refuse.
+    fn modernize(&mut self, variable: &Node) {
+        let Some(kind) = variable.child("type").filter(|kind| kind.value.is_some()) else { return };
+        let is_json = self.module.file_at(kind.span.start).is_some_and(File::is_json);
+        let current = match kind.value.as_ref().and_then(Expr::text).filter(|_| !is_json) {
+            Some("string") => "string",
+            Some("list") => "list(any)",
+            Some("map") => "map(any)",
+            _ => return,
+        };
+        self.module.edits.push((kind.value_span.clone(), Change::Replace(current.to_owned())));
+    }
+
     fn block(&mut self, block: &mut Node) -> bool {
         match block.name.as_str() {
             "terraform" => block.children.retain_mut(|setting| self.terraform_setting(setting)),
             "provider" if self.module.provider(block.label(0)).is_none() => return self.remove(block),
             "provider" => {
                 self.require(block);
+                self.renew(block.label(0), block.argument("version"));
                 block.children.retain(|setting| PROVIDER_SETTINGS.contains(&setting.setting()) || self.omit(setting));
             }
             "module" => return self.call(block),
@@ -115,7 +141,8 @@ impl Judge<'_> {
                 let writes = mode != "data" || type_name == "archive_file";
                 block.children.retain_mut(|child| self.resource_setting(child, &type_name, writes));
             }
-            "locals" | "output" | "variable" => {}
+            "variable" => self.modernize(block),
+            "locals" | "output" => {}
             name => return self.refuse(block, format!("Drydock doesn't know what a block of the type `{name}` does")),
         }
         true
@@ -125,6 +152,7 @@ impl Judge<'_> {
         match setting.name.as_str() {
             "required_providers" => setting.children.retain(|entry| {
                 self.require(entry);
+                self.renew(&entry.name, entry.value.as_ref().map(|value| value.field("version").unwrap_or(value)));
                 let source = entry.value.as_ref().and_then(|value| value.field("source")?.text());
                 let is_allowed = source.is_none_or(crate::is_allowed_provider);
                 (is_allowed && self.module.provider(&entry.name).is_some()) || self.remove(entry)

@@ -14,9 +14,6 @@ pub(crate) type Span = Range<usize>;
 /// The name of the call that stands for `...` after a function's last argument.
 pub(crate) const EXPANSION: &str = "...";
 
-/// A file that needs more repairs before it can be parsed is refused.
-const REPAIRS_MAX: usize = 100;
-
 /// A file can't be parsed.
 #[derive(Debug, thiserror::Error)]
 #[error("{file}:{line}: {message}")]
@@ -208,51 +205,10 @@ impl Expr {
 /// `base` is the offset of the file in its module.
 pub(crate) fn parse_hcl(file: &str, text: &str, base: usize) -> Result<Vec<Node>, SyntaxError> {
     let error = |line, message: &str| SyntaxError { file: file.to_owned(), line, message: message.to_owned() };
-    let body = parse_body(text).map_err(|fault| {
+    let body = drydock_project::hcl::parse(text).map_err(|fault| {
         error(1 + text.bytes().take(fault.location().offset()).filter(|byte| *byte == b'\n').count(), fault.message())
     })?;
     Converter { text, place: &|offset| base + offset }.body(&body).ok_or_else(|| error(1, "a setting can't be located"))
-}
-
-/// The parser refuses two things that Terraform accepts. Where it stops, the text is mended without moving any byte. If that doesn't get
-/// the parser further, the error has another cause.
-fn parse_body(text: &str) -> Result<Body, hcl_edit::parser::Error> {
-    let mut text = text.to_owned();
-    let mut result = hcl_edit::parser::parse_body(&text);
-    for letter in ('A'..='Z').rev().cycle().take(REPAIRS_MAX) {
-        let Err(error) = &result else { break };
-        let offset = error.location().offset();
-        let Some(mended) = with_joined_lines(&text, offset).or_else(|| with_other_key(&text, offset, letter)) else {
-            break;
-        };
-        match hcl_edit::parser::parse_body(&mended) {
-            Err(next) if next.location().offset() <= offset => break,
-            next => result = next,
-        }
-        text = mended;
-    }
-    result
-}
-
-/// An object may repeat a key. The key gets another first letter, which the converter undoes.
-fn with_other_key(text: &str, offset: usize, letter: char) -> Option<String> {
-    let start = offset + usize::from(text.as_bytes().get(offset) == Some(&b'"'));
-    text.as_bytes().get(start).filter(|byte| byte.is_ascii_alphanumeric() || b"_/".contains(byte))?;
-    let letter = if text[start..].starts_with(letter) { letter.to_ascii_lowercase() } else { letter };
-    Some(format!("{}{letter}{}", &text[..start], &text[start + 1..]))
-}
-
-/// Inside the braces of a `for` expression, a line may end before or after an operator.
-fn with_joined_lines(text: &str, offset: usize) -> Option<String> {
-    const OPERATORS: [char; 4] = ['?', ':', '&', '|'];
-    let before = text.get(..offset)?.trim_end();
-    let mut after = text[offset..].trim_start();
-    while after.starts_with('#') || after.starts_with("//") {
-        after = after.split_once('\n')?.1.trim_start();
-    }
-    let gap = &text[before.len()..text.len() - after.len()];
-    let is_at_operator = before.ends_with(OPERATORS) || after.starts_with(OPERATORS);
-    (is_at_operator && gap.contains('\n')).then(|| format!("{before}{}{after}", " ".repeat(gap.len())))
 }
 
 pub(crate) fn parse_expression(text: &str) -> Option<Expr> {

@@ -1,5 +1,6 @@
 //! Follows each use of a value back to the variables and blocks that it comes from, and leaves its demand there.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use hcl_edit::expr::BinaryOperator;
@@ -7,8 +8,8 @@ use serde_json::Value;
 
 use crate::demand::{Collection, Demand, Primitive};
 use crate::evaluation::{Scope, Values, iteration};
-use crate::facts::{Fact, Known};
-use crate::graph::{Graph, Vertex};
+use crate::facts::{Fact, Known, Marks};
+use crate::graph::{Graph, Position, Vertex};
 use crate::providers::WRITERS;
 use crate::rules::is_workspace;
 use crate::syntax::{Expr, For, Form, Node, Reference, Span, Step};
@@ -44,6 +45,13 @@ pub(crate) struct FileUse {
     pub(crate) path: Fact,
 }
 
+/// What the walk has learnt about one expression.
+#[derive(Debug, Default)]
+pub(crate) struct Probe {
+    pub(crate) demand: Demand,
+    pub(crate) marks: Marks,
+}
+
 #[derive(Debug, Default)]
 pub(crate) struct Uses {
     /// For each vertex. That of a call is the demand on its `each`, and that of a repeated block is the demand on one instance.
@@ -52,11 +60,22 @@ pub(crate) struct Uses {
     pub(crate) files: Vec<FileUse>,
     /// The files that the stack writes itself.
     pub(crate) written: Vec<PathBuf>,
+    pub(crate) probes: BTreeMap<Position, Probe>,
 }
 
 impl Uses {
     pub(crate) fn of(graph: &Graph, facts: &[Fact], values: &Values) -> Self {
-        let mut uses = Self { demands: vec![Demand::default(); graph.vertices.len()], ..Self::default() };
+        Self::probing(graph, facts, values, graph.mends.keys().copied())
+    }
+
+    pub(crate) fn probing(
+        graph: &Graph,
+        facts: &[Fact],
+        values: &Values,
+        positions: impl Iterator<Item = Position>,
+    ) -> Self {
+        let probes = positions.map(|position| (position, Probe::default())).collect();
+        let mut uses = Self { demands: vec![Demand::default(); graph.vertices.len()], probes, ..Self::default() };
         for &index in graph.order.iter().rev() {
             let vertex = &graph.vertices[index];
             let scope = Scope::new(graph, facts, values, vertex.instance);
@@ -96,7 +115,7 @@ fn iterated(mut iterator: Demand, collection: Collection) -> Demand {
 }
 
 /// The key of the JSON member whose value follows a text, and whether the value is in quotes.
-fn json_key(before: &str) -> Option<(&str, bool)> {
+pub(crate) fn json_key(before: &str) -> Option<(&str, bool)> {
     let unquoted = before.strip_suffix('"');
     let key = unquoted.unwrap_or(before).trim_end().strip_suffix(':')?.trim_end().strip_suffix('"')?;
     Some((key.rsplit_once('"')?.1, unquoted.is_some()))
@@ -213,6 +232,10 @@ impl Walk<'_> {
     }
 
     pub(crate) fn push(&mut self, expr: &Expr, demand: Demand) {
+        if let Some(probe) = self.uses.probes.get_mut(&(self.scope.instance, expr.span.start, expr.span.end)) {
+            probe.demand.merge(demand.clone());
+            probe.marks = self.scope.evaluate(expr).all.and(&probe.marks);
+        }
         match &expr.form {
             Form::Literal(_) => {}
             Form::Name(name) => {

@@ -1,4 +1,4 @@
-//! Compares Terraform's version with a module's `required_version`.
+//! Compares versions with constraints such as a module's `required_version`.
 
 fn numbers(version: &str) -> Option<Vec<u64>> {
     let release = version.trim().trim_start_matches('v').split(['-', '+']).next()?;
@@ -26,5 +26,15 @@ pub(crate) fn excludes(constraints: &str, version: &str) -> bool {
             "~>" => order.is_lt() || !installed.starts_with(&written[..written.len() - 1]),
             _ => false,
         }
+    })
+}
+
+/// Whether the constraints admit only versions before a major version.
+pub(crate) fn stays_below(constraints: &str, major: u64) -> bool {
+    let first = format!("{major}.0.0");
+    constraints.split(',').any(|constraint| {
+        let bound = numbers(constraint.trim().trim_start_matches(['<', '>', '=', '!', '~']));
+        let is_early = bound.is_some_and(|bound| padded(&bound) <= [major, 0, 0]);
+        is_early && !constraint.contains('!') && !constraint.trim().starts_with('>') && excludes(constraint, &first)
     })
 }

@@ -248,7 +248,12 @@ const TABLE: &[Row] = &[
     Row { krate: "drydock-commands", ours: &["drydock-rehearsal"], others: None, never: &[] },
     Row { krate: "drydock-local", ours: &["drydock-commands", "drydock-project"], others: None, never: &[] },
     Row { krate: "drydock-surroundings", ours: &["drydock-client"], others: None, never: SERVERS },
-    Row { krate: "drydock-terraform", ours: &["drydock-surroundings"], others: None, never: SERVERS },
+    Row {
+        krate: "drydock-terraform",
+        ours: &["drydock-project", "drydock-surroundings"],
+        others: None,
+        never: SERVERS,
+    },
     Row { krate: "drydock-provider", ours: &["drydock-surroundings"], others: None, never: SERVERS },
     Row {
         krate: "drydock-dev",

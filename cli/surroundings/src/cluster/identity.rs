@@ -1,6 +1,7 @@
 //! Roles and policies. They allow everything, so that applications work where permissions are enforced.
 
 use drydock_client::failure::Failure;
+use drydock_cloudformation::placeholder::is_placeholder;
 use drydock_iam::proto::iam::{
     CreatePolicyRequest, CreateRoleRequest, GetRolePolicyRequest, GetRoleRequest, ListPoliciesRequest, PolicyScopeType,
     PutRolePolicyRequest,
@@ -8,9 +9,10 @@ use drydock_iam::proto::iam::{
 use serde_json::json;
 
 use super::{DESCRIPTION, Visit, some};
-use crate::kind::{Kind, StandIn};
+use crate::kind::{Kind, StandIn, belongs_to_aws};
 
 const EVERYTHING: &str = r#"{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"*","Resource":"*"}]}"#;
+const PAGE_ITEMS_MAX: i32 = 1_000;
 const POLICY_NAME: &str = "drydock-stand-in";
 const NO_ENTITY: &[&str] = &["NoSuchEntityException"];
 /// The services that stacks pass roles to.
@@ -52,12 +54,20 @@ impl Visit<'_> {
         Ok(())
     }
 
-    /// The account's own policies.
-    pub(super) async fn policies(&self) -> Result<Vec<StandIn>, Failure> {
+    /// One of the account's own policies, or else one of AWS's.
+    pub(super) async fn find_policy(&self, text: &str) -> Result<Option<StandIn>, Failure> {
+        let own = self.policies(PolicyScopeType::Local).await?.into_iter().find(|one| one.is_called(text));
+        if own.is_some() || is_placeholder(text) || (text.starts_with("arn:") && !belongs_to_aws(text)) {
+            return Ok(own);
+        }
+        Ok(self.policies(PolicyScopeType::Aws).await?.into_iter().find(|one| one.is_called(text)))
+    }
+
+    async fn policies(&self, scope: PolicyScopeType) -> Result<Vec<StandIn>, Failure> {
         let (mut all, mut marker) = (Vec::new(), None);
         loop {
-            let scope = Some(PolicyScopeType::Local.into());
-            let page = self.read(ListPoliciesRequest { scope, marker, ..Default::default() }).await?;
+            let (scope, max_items) = (Some(scope.into()), Some(PAGE_ITEMS_MAX));
+            let page = self.read(ListPoliciesRequest { scope, marker, max_items, ..Default::default() }).await?;
             all.extend(page.policies.iter().map(|policy| {
                 StandIn::new(policy.arn(), policy.arn(), policy.policy_name())
                     .with("policy_id", policy.policy_id())

@@ -4,6 +4,7 @@
 //! therefore never leads to a second copy.
 
 mod balancing;
+mod definitions;
 mod identity;
 mod instances;
 mod literals;
@@ -17,6 +18,7 @@ use std::net::Ipv4Addr;
 use std::path::Path;
 
 pub(crate) use balancing::arn_suffix;
+pub use definitions::{Expected, definition_source};
 use drydock_client::client::{Client, Kind as Call};
 use drydock_client::failure::Failure;
 use drydock_cloudformation::placeholder::is_placeholder;
@@ -236,7 +238,7 @@ impl<'a> Visit<'a> {
             Kind::TargetGroup => self.target_groups().await?,
             Kind::Listener => return self.find_listener(text).await,
             Kind::Role => return self.find_role(text).await,
-            Kind::Policy => self.policies().await?,
+            Kind::Policy => return self.find_policy(text).await,
             Kind::Cluster => return self.find_cluster(text).await,
             Kind::LogGroup => self.log_groups(text).await?,
             Kind::Secret => return self.find_secret(text).await,

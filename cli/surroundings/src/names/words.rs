@@ -44,6 +44,12 @@ pub(super) struct Ending {
 /// The longest of the phrases with which the words end. A phrase is written without separators, so `security_group`, `SecurityGroup`
 /// and `securitygroup` are the same.
 pub(super) fn ending(words: &[String], phrases: &str) -> Option<Ending> {
+    // Each name is compared with thousands of phrases, and most lists lack even its last word.
+    let last = words.last()?;
+    let stem = ["ies", "es", "s"].into_iter().find_map(|plural| last.strip_suffix(plural)).unwrap_or(last);
+    if !phrases.contains(stem) {
+        return None;
+    }
     (1..=words.len().min(PHRASE_WORDS_MAX)).rev().find_map(|count| {
         let joined = words[words.len() - count..].concat();
         phrases.split_ascii_whitespace().find_map(|phrase| {

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::{copy, read, read_in, root, setting};
 use crate::version::excludes;
-use crate::{GENERATED_FILE, Reader, locked_providers, without_replaced_providers};
+use crate::{GENERATED_FILE, Reader, locked_providers, usable_lock};
 
 fn assert_only_kept_lines_stay(original: &str, edited: &str) {
     assert!(!edited.contains("real"), "{edited}");
@@ -256,10 +256,10 @@ fn a_version_is_compared_with_each_constraint() {
 
 #[test]
 fn the_lock_file_loses_the_replaced_providers() {
-    let entry = |name: &str| format!("provider \"registry.terraform.io/{name}\" {{\n  version = \"1.0.0\"\n}}\n");
+    let entry = |name: &str| format!("provider \"registry.terraform.io/{name}\" {{\n  version = \"5.0.0\"\n}}\n");
     let lock = ["hashicorp/external", "hashicorp/aws", "other/aws"].map(entry).concat();
-    let providers = locked_providers(&without_replaced_providers(&lock).unwrap()).unwrap();
-    assert!(matches!(&providers[..], [aws] if aws.source.ends_with("hashicorp/aws") && aws.version == "1.0.0"));
+    let providers = locked_providers(&usable_lock(&lock).unwrap()).unwrap();
+    assert!(matches!(&providers[..], [aws] if aws.source.ends_with("hashicorp/aws") && aws.version == "5.0.0"));
 }
 
 #[test]
@@ -279,4 +279,35 @@ fn an_ephemeral_resource_that_may_read_the_stacks_own_secret_stays() {
             root(&format!("ephemeral \"aws_secretsmanager_secret_version\" \"db\" {{ secret_id = {id} }}\n"));
         assert_eq!(configuration.replaced().len(), usize::from(is_replaced), "{id}");
     }
+}
+
+#[test]
+fn an_outdated_aws_provider_is_replaced() {
+    for (constraint, is_replaced) in [
+        ("~> 3.75.1", true),
+        ("2.70.0", true),
+        (">= 3.0, < 4.0", true),
+        ("~> 3.0", true),
+        (">= 3.0", false),
+        ("!= 3.1.0", false),
+        ("<= 4.0.0", false),
+        ("~> 4.0", false),
+        ("5.31.0", false),
+    ] {
+        let required =
+            format!("terraform {{\n required_providers {{\n aws = {{ version = \"{constraint}\" }}\n }}\n}}\n");
+        for text in [required, format!("provider \"aws\" {{\n version = \"{constraint}\"\n}}\n")] {
+            assert_eq!(copy(&root(&text))["main.tf"].contains("4.67.0"), is_replaced, "{text}");
+            assert!(!copy(&root(&text.replace("aws", "random")))["main.tf"].contains("4.67.0"));
+        }
+    }
+    let lock = |version| format!("provider \"registry.terraform.io/hashicorp/aws\" {{\n version = \"{version}\"\n}}\n");
+    let version = |lock: String| locked_providers(&usable_lock(&lock).unwrap()).unwrap().remove(0).version;
+    assert_eq!([version(lock("3.46.0")), version(lock("4.1.0"))], ["4.67.0", "4.1.0"]);
+}
+
+#[test]
+fn quoted_types_get_their_current_form() {
+    let edited = copy(&root("variable \"a\" { type = \"map\" }\nvariable \"b\" { type = map(string) }\n"));
+    assert_eq!(edited["main.tf"], "variable \"a\" { type = map(any) }\nvariable \"b\" { type = map(string) }\n");
 }

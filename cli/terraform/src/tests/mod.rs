@@ -2,6 +2,7 @@
 
 mod copies;
 mod needs;
+mod repairs;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

@@ -46,6 +46,7 @@ const INDEPENDENT: [&str; 12] = [
     "tags",
     "timeouts",
 ];
+const ENVIRONMENT_NAMES: [&str; 5] = ["app_env", "env", "environment", "stage", "workspace"];
 const ALL: &[Respect] = &[Respect::Configuration, Respect::Permissions, Respect::Network];
 
 /// The respect in which a resource of this type changes those that it refers to. Most types change none.
@@ -96,6 +97,12 @@ fn is_only_a_name(value: &Value) -> bool {
     }
 }
 
+/// A stack that chooses by its environment's name is written for each of them, so any choice gives a stack that its authors deploy.
+fn is_environment(invention: &Invention) -> bool {
+    let name = invention.source.rsplit('.').next().unwrap_or_default().to_lowercase();
+    ENVIRONMENT_NAMES.contains(&name.trim_end_matches("_name")) && invention.value.is_string()
+}
+
 /// The values that were invented for a stack.
 pub(super) struct Guesses<'a>(pub(super) &'a [Invention]);
 
@@ -104,10 +111,15 @@ impl Guesses<'_> {
         sources.into_iter().flat_map(|source| self.0.iter().filter(move |invention| overlap(&invention.source, source)))
     }
 
+    /// Whether a source, or a part of it, is invented.
+    pub(super) fn has(&self, source: &str) -> bool {
+        self.0.iter().any(|invention| overlap(&invention.source, source))
+    }
+
     /// The guess that a condition, a key or a count rests on. The stand-in for a resource counts as that resource's existence, which the
     /// stack takes for granted.
     fn choice(&self, inputs: &Inputs) -> Option<&Invention> {
-        self.among(&inputs.deciding).find(|invention| invention.ids.is_empty())
+        self.among(&inputs.deciding).find(|invention| invention.ids.is_empty() && !is_environment(invention))
     }
 
     fn amount(&self, inputs: &Inputs) -> Option<&Invention> {
@@ -196,6 +208,21 @@ pub(super) fn of_placeholder(placeholder: &Resource, state: &State) -> Vec<Doubt
         );
     }
     doubts
+}
+
+/// A setting such as a bucket's notification may have been accepted although AWS would refuse it, if its destination is a placeholder.
+pub(super) fn of_link_to_placeholder(setting: &Resource, state: &State) -> Vec<DoubtfulResource> {
+    if !setting.exists() || setting.text("arn").is_some() {
+        return Vec::new();
+    }
+    let mut named = Vec::new();
+    collect_texts(&setting.attributes, &mut named);
+    let is_named = |other: &&Resource| other.text("arn").is_some_and(|arn| named.contains(&arn));
+    let Some(absent) = state.resources.iter().filter(|other| !other.exists()).find(is_named) else { return Vec::new() };
+    let respect = modifies(&setting.type_name).unwrap_or(Respect::Configuration);
+    targets(setting, state)
+        .map(|target| doubt(ids_of(target), Doubt::Incomplete, &absent.address, &[respect]))
+        .collect()
 }
 
 /// The doubts about a policy that names another account than the assumed one, which may well be the stack's own.

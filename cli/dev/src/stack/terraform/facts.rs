@@ -11,6 +11,7 @@ use drydock_terraform::Block;
 use drydock_words::findings::SERVICE as SERVICE_TYPE;
 
 use super::doubts::{self, Guesses, ids_of};
+use super::report::Problem;
 use super::state::{Resource, SERVICE, State};
 use super::workspace::Prepared;
 
@@ -22,6 +23,7 @@ pub(super) struct Run<'a> {
     /// The cluster's account, unless the project has named it.
     pub(super) assumed_account: Option<&'a str>,
     pub(super) prepared: &'a Prepared,
+    pub(super) problems: &'a [Problem],
     pub(super) state: &'a State,
     pub(super) guesses: Guesses<'a>,
     /// The user's name for a file of the copy.
@@ -51,6 +53,7 @@ impl Run<'_> {
             if let Some(account) = self.assumed_account {
                 facts.doubts.extend(doubts::of_assumed_account(resource, self.state, account));
             }
+            facts.doubts.extend(doubts::of_link_to_placeholder(resource, self.state));
             let Some(note) = &resource.note else { continue };
             facts.doubts.extend(doubts::of_placeholder(resource, self.state));
             if resource.type_name == SERVICE && !note.exists {
@@ -68,7 +71,30 @@ impl Run<'_> {
         }
         facts.doubts.retain(|doubt| !doubt.ids.is_empty());
         facts.findings.extend(self.other_providers(&by_address));
+        facts.findings.extend(self.problems.iter().flat_map(|problem| self.findings_of(problem, &by_address)));
         facts
+    }
+
+    fn findings_of(&self, problem: &Problem, blocks: &BTreeMap<&str, &Block>) -> Vec<Finding> {
+        let mut named = self.named(&problem.address, "", blocks.get(problem.address.as_str()).copied());
+        if named.file.is_empty() || !is_downloaded(&problem.file) {
+            (named.file, named.line) = ((self.shown)(&problem.file), u32::try_from(problem.line).unwrap_or(0));
+        }
+        let blame = if problem.is_mistake { offline::Blame::Template } else { offline::Blame::Unknown };
+        refusal_findings(named, blame, &problem.message)
+    }
+
+    /// The places and the messages of the new resources that have failed, and not because of a guess or of a gap in Drydock.
+    pub(super) fn refusals(&self) -> Vec<String> {
+        let blocks = self.prepared.configuration.blocks();
+        let refusal = |resource: &Resource| {
+            let note = resource.note.as_ref().filter(|note| matches!(note.blame, Blame::Stack | Blame::Quota | Blame::Machine))?;
+            let block = blocks.iter().find(|block| block.address == resource.block);
+            let FindingResource { file, line, .. } = self.named(&resource.address, &resource.type_name, block);
+            (self.judge(note, block).0 != offline::Blame::Unknown)
+                .then(|| format!("  {file}:{line}: {}: {}", resource.address, note.message))
+        };
+        self.state.resources.iter().filter_map(refusal).collect()
     }
 
     /// One finding for all resources of each provider that was replaced. A data source changes nothing, and its values are listed as
@@ -101,7 +127,7 @@ impl Run<'_> {
             Blame::Quota => offline::Blame::Quota,
             // The rest of the message is advice for clients of the cluster.
             Blame::Gap => return (offline::Blame::Drydock, note.message.split(". ").take(1).collect()),
-            Blame::Machine => offline::Blame::Drydock,
+            Blame::Machine | Blame::Provider => offline::Blame::Drydock,
             Blame::Unknown => offline::Blame::Unknown,
         };
         (blame, note.message.clone())
@@ -128,7 +154,11 @@ impl Run<'_> {
 fn own_place(block: &Block) -> Option<(&Path, usize)> {
     let calls = block.calls.iter().map(|(file, line)| (file.as_path(), *line));
     let mut places = [(block.file.as_path(), *block.lines.start())].into_iter().chain(calls);
-    places.find(|(file, _)| !file.iter().any(|name| name == ".terraform"))
+    places.find(|(file, _)| !is_downloaded(file))
+}
+
+fn is_downloaded(file: &Path) -> bool {
+    file.iter().any(|name| name == ".terraform")
 }
 
 /// Adds the facts of one stack to those of its project.

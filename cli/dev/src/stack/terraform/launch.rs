@@ -36,6 +36,7 @@ pub(super) fn command(workspace: &Workspace<'_>, prepared: &Prepared) -> Result<
                 types,
                 lookups,
                 is_check: site.is_check,
+                retries_placeholders: prepared.retries_placeholders,
                 build_lock: site.build_lock.clone(),
             };
             let settings_file = runner.folder.join("proxy.json");

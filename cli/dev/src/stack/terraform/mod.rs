@@ -1,5 +1,6 @@
 //! Runs Terraform or OpenTofu on an edited copy of a root module, with a state of its own.
 
+mod attempts;
 mod doubts;
 mod facts;
 mod launch;
@@ -23,6 +24,7 @@ use drydock_client::output::words::name_of;
 use drydock_project::plan::Terraform;
 use drydock_proto::control::ProjectFacts;
 use drydock_proto::ecs::{DescribeTaskDefinitionRequest, LaunchType, Service, UpdateServiceRequest};
+use drydock_surroundings::Invention;
 use report::Report;
 use state::{SERVICE, State, TASK_DEFINITION};
 use workspace::{Prepared, Workspace};
@@ -36,8 +38,6 @@ const APPLIED_FILE: &str = "applied";
 const FACTS_FILE: &str = "facts.json";
 /// The exit code of `plan -detailed-exitcode` if something would change.
 const HAS_CHANGES: i32 = 2;
-/// A stack whose counts depend on new resources is applied in at most this many stages before the rest.
-const STAGES_MAX: usize = 4;
 
 /// The root module that Terraform runs.
 struct Root<'a> {
@@ -46,15 +46,26 @@ struct Root<'a> {
     original: Option<PathBuf>,
     /// The folder that the project names.
     folder: &'a Path,
+    /// The variables to which Terragrunt has given values that are invented, or that a pipeline would set.
+    inputs: Vec<Invention>,
 }
 
 impl<'a> Root<'a> {
     async fn of(stack: &'a Terraform, site: &Site) -> Result<Self, Failure> {
         if !stack.uses_terragrunt {
-            return Ok(Self { stack: Cow::Borrowed(stack), original: None, folder: &stack.folder });
+            return Ok(Self { stack: Cow::Borrowed(stack), original: None, folder: &stack.folder, inputs: Vec::new() });
         }
         let rendered = Box::pin(terragrunt::render(stack, site)).await?;
-        Ok(Self { stack: Cow::Owned(rendered.stack), original: rendered.original, folder: &stack.folder })
+        Ok(Self {
+            stack: Cow::Owned(rendered.stack),
+            original: rendered.original,
+            folder: &stack.folder,
+            inputs: rendered.inputs,
+        })
+    }
+
+    async fn inventions(&self, site: &Site) -> Result<Vec<Invention>, Failure> {
+        Ok([site.surroundings().await?.inventions().await, self.inputs.clone()].concat())
     }
 
     /// The user's name for a file of the copy.
@@ -111,53 +122,37 @@ pub(super) async fn deploy(stack: &Terraform, site: &Site) -> Result<Deployed, F
         site.context.screen.note("The stack is up to date.");
         facts::add(&mut site.facts.borrow_mut(), files::read_json::<ProjectFacts>(&facts_file)?);
     } else {
+        let is_retry = !applied_file.exists();
         files::remove(&applied_file)?;
-        let prepared = Box::pin(workspace.prepare("apply")).await?;
-        let outcome = Box::pin(apply(&root, &workspace, &prepared)).await;
+        let outcome = Box::pin(attempts::apply(&root, &workspace, is_retry)).await?;
         state = State::read(site)?;
-        let inventions = site.surroundings().await?.inventions().await;
+        let inventions = root.inventions(site).await?;
         let run = facts::Run {
             stack: &site.project,
             region: &workspace.runner.endpoint.region,
             assumed_account: site.account.id.is_none().then_some(&workspace.runner.endpoint.account),
-            prepared: &prepared,
+            prepared: &outcome.prepared,
+            problems: &outcome.problems,
             state: &state,
             guesses: Guesses(&inventions),
             shown: &|file| root.shown(&workspace, file),
-            is_complete: outcome.is_ok(),
+            is_complete: matches!(outcome.is_complete, Ok(true)),
         };
         let facts = run.facts();
         files::write_json(&facts_file, &facts)?;
         facts::add(&mut site.facts.borrow_mut(), facts);
-        outcome?;
+        let refusals = run.refusals();
+        outcome.is_complete?;
         if !site.is_check {
             Box::pin(supply_tasks(site, &state)).await?;
+            if !refusals.is_empty() {
+                return Err(report::failure(&workspace, "apply", &refusals.join("\n")));
+            }
         }
         files::write(&applied_file, &digest(&workspace, &state.deployed()).await?)?;
     }
     site.roots.borrow_mut().push(AppliedRoot { folder: stack.folder.clone(), outputs: state.all_outputs() });
     Ok(state.deployed())
-}
-
-/// A stack that has grown over time may count by the attributes of resources, which Terraform can't plan from nothing. Its authors have
-/// created those resources first, and so does this function.
-async fn apply(root: &Root<'_>, workspace: &Workspace<'_>, prepared: &Prepared) -> Result<(), Failure> {
-    let mut created = BTreeSet::new();
-    let mut targets = BTreeSet::new();
-    for _ in 0..2 * STAGES_MAX {
-        let report = change(root, workspace, prepared, "apply", &targets).await?;
-        let prerequisites: BTreeSet<String> = report.prerequisites().difference(&created).cloned().collect();
-        if !prerequisites.is_empty() && prerequisites != targets {
-            targets = prerequisites;
-            continue;
-        }
-        report.conclude("apply").await?;
-        if targets.is_empty() {
-            return Ok(());
-        }
-        created.append(&mut targets);
-    }
-    Err(Failure::Other(format!("the stack's counts depend on new resources through more than {STAGES_MAX} stages")))
 }
 
 fn needs_instances(service: &Service) -> bool {
@@ -204,8 +199,9 @@ pub(super) async fn destroy(stack: &Terraform, site: &Site) -> Result<(), Failur
         return Ok(());
     }
     files::remove(&site.state_folder.join(APPLIED_FILE))?;
-    let prepared = Box::pin(workspace.prepare("destroy")).await?;
-    change(&root, &workspace, &prepared, "destroy", &BTreeSet::new()).await?.conclude("destroy").await
+    let prepared = Box::pin(workspace.prepare("destroy", &attempts::earlier_repairs(&workspace)?)).await?;
+    let report = change(&root, &workspace, &prepared, "destroy", &BTreeSet::new()).await?;
+    report.conclude("destroy", &Guesses(&root.inventions(site).await?))
 }
 
 /// Makes a root's outputs known to the roots that read them, without running Terraform.
@@ -243,7 +239,7 @@ pub(super) async fn plan(stack: &Terraform, site: &Site) -> Result<(), Failure> 
     let screen = site.context.screen;
     let root = Root::of(stack, site).await?;
     let workspace = Workspace::open(&root.stack, site).await?;
-    let prepared = Box::pin(workspace.prepare("plan")).await?;
+    let prepared = Box::pin(workspace.prepare("plan", &attempts::earlier_repairs(&workspace)?)).await?;
     let mut command = launch::command(&workspace, &prepared)?;
     command.args(["-detailed-exitcode", "-compact-warnings"]);
     let mut progress = Progress::new(screen, "planning");

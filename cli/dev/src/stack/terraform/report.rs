@@ -1,11 +1,12 @@
 //! Turns Terraform's machine-readable output into progress and errors.
 
 use std::collections::BTreeSet;
+use std::fmt;
 use std::path::PathBuf;
 use std::sync::Once;
 
 use drydock_client::failure::Failure;
-use drydock_terraform::Block;
+use drydock_terraform::{Block, Fault, Repair};
 use serde::Deserialize;
 
 use super::Root;
@@ -17,6 +18,8 @@ use crate::stack::tool::Ending;
 
 /// Further errors are left in the tool's log.
 const ERRORS_MAX: usize = 20;
+/// Further errors are repaired in a later run.
+const ERRORS_KEPT_MAX: usize = 200;
 const SLOW_TYPES: [&str; 6] = [
     "aws_lb",
     "aws_alb",
@@ -85,11 +88,34 @@ struct Diagnostic {
 struct Range {
     filename: PathBuf,
     start: Position,
+    end: Position,
 }
 
 #[derive(Deserialize)]
 struct Position {
     line: usize,
+    byte: usize,
+}
+
+/// An error that has a place in the stack.
+pub(super) struct Problem {
+    /// In the copy.
+    pub(super) file: PathBuf,
+    pub(super) line: usize,
+    /// The user's name for the place.
+    place: String,
+    /// The block or the local.
+    pub(super) address: String,
+    pub(super) message: String,
+    /// Terraform would fail in the real account too.
+    pub(super) is_mistake: bool,
+    pub(super) repairs: Vec<Repair>,
+}
+
+impl fmt::Display for Problem {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "{}: {}", self.place, self.message)
+    }
 }
 
 /// What an `apply` or a `destroy` has said so far.
@@ -99,6 +125,8 @@ pub(super) struct Report<'a> {
     prepared: &'a Prepared,
     progress: Progress,
     errors: Vec<Diagnostic>,
+    /// The plan has succeeded.
+    is_applying: bool,
     /// Present if the tool has failed.
     failure: Option<Ending>,
 }
@@ -106,13 +134,16 @@ pub(super) struct Report<'a> {
 impl<'a> Report<'a> {
     pub(super) fn new(root: &'a Root<'a>, workspace: &'a Workspace<'a>, prepared: &'a Prepared) -> Self {
         let progress = Progress::new(workspace.site.context.screen, "planning");
-        Self { root, workspace, prepared, progress, errors: Vec::new(), failure: None }
+        Self { root, workspace, prepared, progress, errors: Vec::new(), is_applying: false, failure: None }
     }
 
     pub(super) fn observe(&mut self, line: Option<&str>) {
         match line.map(serde_json::from_str) {
             None => self.progress.report_if_due(),
-            Some(Ok(Message::ApplyStart { hook })) if hook.action != "read" => self.progress.begin(&hook.resource.addr),
+            Some(Ok(Message::ApplyStart { hook })) if hook.action != "read" => {
+                self.is_applying = true;
+                self.progress.begin(&hook.resource.addr);
+            }
             Some(Ok(Message::ApplyProgress { hook }))
                 if hook.action == "create" && SLOW_TYPES.contains(&&*hook.resource.resource_type) =>
             {
@@ -132,7 +163,7 @@ impl<'a> Report<'a> {
             let fact = diagnostic.detail.split_once(" but ").map_or(&*diagnostic.detail, |(fact, _)| fact);
             self.workspace.site.context.screen.note(&format!("warning: {fact}."));
         }
-        if diagnostic.severity == "error" && self.errors.len() < ERRORS_MAX {
+        if diagnostic.severity == "error" && self.errors.len() < ERRORS_KEPT_MAX {
             self.errors.push(diagnostic);
         }
     }
@@ -144,23 +175,62 @@ impl<'a> Report<'a> {
     /// The blocks that have the place of an error. A module that is called twice has each block twice.
     fn blocks_of(&self, error: &Diagnostic) -> Vec<&'a Block> {
         let Some(range) = &error.range else { return Vec::new() };
-        let file = files::normalized(&self.workspace.root.join(&range.filename));
+        let file = self.file_of(range);
         let blocks = self.prepared.configuration.blocks().iter();
         blocks.filter(|block| block.file == file && block.lines.contains(&range.start.line)).collect()
     }
 
+    fn file_of(&self, range: &Range) -> PathBuf {
+        files::normalized(&self.workspace.root.join(&range.filename))
+    }
+
     /// The resources that must exist before Terraform can evaluate the counts that have failed.
     pub(super) fn prerequisites(&self) -> BTreeSet<String> {
-        let mut resources = BTreeSet::new();
-        for error in self.errors.iter().filter(|error| UNKNOWN_COUNTS.contains(&&*error.summary)) {
-            let mut blocks = self.blocks_of(error);
-            if blocks.is_empty() {
-                // The count is that of a module or a data source.
-                blocks.extend(self.prepared.configuration.blocks());
+        let counts = self.errors.iter().filter(|error| UNKNOWN_COUNTS.contains(&&*error.summary));
+        let ranges = counts.filter_map(|error| error.range.as_ref());
+        ranges
+            .flat_map(|range| self.prepared.configuration.prerequisites(&self.file_of(range), range.start.line))
+            .collect()
+    }
+
+    /// The errors that have a place, each place once.
+    pub(super) fn problems(&self, guesses: &Guesses<'_>) -> Result<Vec<Problem>, Failure> {
+        let configuration = &self.prepared.configuration;
+        let mut places = BTreeSet::new();
+        let mut problems = Vec::new();
+        for (error, range) in self.errors.iter().filter_map(|error| Some((error, error.range.as_ref()?))) {
+            let (file, line, bytes) = (self.file_of(range), range.start.line, range.start.byte..range.end.byte);
+            let Some(address) = configuration.address_at(&file, line) else { continue };
+            if !places.insert((file.clone(), bytes.start, bytes.end)) {
+                continue;
             }
-            resources.extend(blocks.iter().flat_map(|block| block.existence.resources.iter().cloned()));
+            let edited = drydock_commands::stack::source::read(&file)?;
+            let fault = Fault { file: file.clone(), edited, bytes, is_late: self.is_applying };
+            let diagnosis = configuration.diagnose(&fault, &|source| guesses.has(source));
+            let is_mistake = match &diagnosis {
+                Some(diagnosis) => diagnosis.is_mistake,
+                // The error is about a whole block.
+                None => {
+                    let blocks = self.blocks_of(error);
+                    !self.is_applying
+                        && !blocks.is_empty()
+                        && blocks.iter().all(|block| guesses.behind(block).is_empty())
+                }
+            };
+            let detail = error.detail.split_whitespace().collect::<Vec<_>>().join(" ");
+            let detail = detail.split_inclusive(". ").next().unwrap_or_default().trim_end_matches(['.', ' ']);
+            let summary = error.summary.trim_end_matches('.');
+            problems.push(Problem {
+                place: format!("{}:{line}", self.root.shown(self.workspace, &range.filename)),
+                message: if detail.is_empty() { format!("{summary}.") } else { format!("{summary}: {detail}.") },
+                is_mistake: is_mistake && !self.prepared.has_other_version,
+                repairs: diagnosis.map(|diagnosis| diagnosis.repairs).unwrap_or_default(),
+                file,
+                line,
+                address,
+            });
         }
-        resources
+        Ok(problems)
     }
 
     fn describe(&self, error: &Diagnostic, guesses: &Guesses<'_>) -> String {
@@ -179,15 +249,14 @@ impl<'a> Report<'a> {
         lines.join("\n")
     }
 
-    pub(super) async fn conclude(self, verb: &str) -> Result<(), Failure> {
+    pub(super) fn conclude(self, verb: &str, guesses: &Guesses<'_>) -> Result<(), Failure> {
         let Some(ending) = &self.failure else {
             self.progress.conclude();
             return Ok(());
         };
-        let inventions = self.workspace.site.surroundings().await?.inventions().await;
-        let mut errors: Vec<String> =
-            self.errors.iter().map(|error| self.describe(error, &Guesses(&inventions))).collect();
+        let mut errors: Vec<String> = self.errors.iter().map(|error| self.describe(error, guesses)).collect();
         errors.dedup();
+        errors.truncate(ERRORS_MAX);
         if errors.is_empty() {
             errors.push(ending.status.to_string());
             errors.extend(ending.last_lines.lines().filter(|line| !line.starts_with('{')).map(str::to_owned));

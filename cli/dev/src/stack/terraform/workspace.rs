@@ -3,14 +3,16 @@
 mod modules;
 mod values;
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Once;
 
 use drydock_client::failure::Failure;
 use drydock_project::plan::Terraform;
-use drydock_terraform::{Configuration, Instance, LockedProvider, Module, Reader, Replaced, Setting};
+use drydock_terraform::{
+    Configuration, Instance, LockedProvider, Module, OUTDATED_PROVIDER, Reader, Repair, Replaced, Setting,
+};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::process::Command;
@@ -45,6 +47,9 @@ pub(super) struct Prepared {
     pub(super) configuration: Configuration,
     /// The resources and data sources that were replaced in the copy.
     pub(super) replaced: Vec<Replaced>,
+    /// The stack asks for another version of Terraform or of the AWS provider, so an error may be due to the version.
+    pub(super) has_other_version: bool,
+    pub(super) retries_placeholders: bool,
 }
 
 /// The output of `version -json`.
@@ -65,6 +70,8 @@ pub(super) struct Workspace<'a> {
     /// The copy of the root module.
     pub(super) root: PathBuf,
     provider_cache: PathBuf,
+    /// The notes about the copy have been printed.
+    was_edited: Cell<bool>,
 }
 
 fn choose_program(survey: &Survey) -> Result<PathBuf, Failure> {
@@ -115,8 +122,19 @@ impl<'a> Workspace<'a> {
         let listing = Listing::of(survey.needed_paths(stack, &site.project_folder)?, is_excluded)?;
         let mirror = Mirror { folder: runner.folder.join("mirror") };
         let root = mirror.copy_of(&survey.root);
-        let workspace =
-            Self { stack, site, runner, program, reader: reader.into(), survey, listing, mirror, root, provider_cache };
+        let workspace = Self {
+            stack,
+            site,
+            runner,
+            program,
+            reader: reader.into(),
+            survey,
+            listing,
+            mirror,
+            root,
+            provider_cache,
+            was_edited: Cell::new(false),
+        };
         workspace.admit(workspace.survey.modules.iter().map(|(folder, module)| (&**folder, &**module)))?;
         Ok(workspace)
     }
@@ -149,7 +167,7 @@ impl<'a> Workspace<'a> {
     }
 
     /// Makes the mirror safe, and returns the command for `plan`, `apply` or `destroy` in it.
-    pub(super) async fn prepare(&self, verb: &str) -> Result<Prepared, Failure> {
+    pub(super) async fn prepare(&self, verb: &str, repairs: &[Repair]) -> Result<Prepared, Failure> {
         self.mirror.update(&self.listing)?;
         let version = self.version().await?;
         if let Some(version) =
@@ -176,7 +194,7 @@ impl<'a> Workspace<'a> {
         // `init` completes the lock file for this machine, and the mirror's update may have undone that.
         let completed_lock = self.root.join(".terraform/drydock-lock");
         let lock = if is_installed { files::read_optional(&completed_lock)? } else { lock };
-        let lock = drydock_terraform::without_replaced_providers(lock.as_deref().unwrap_or(""));
+        let lock = drydock_terraform::usable_lock(lock.as_deref().unwrap_or(""));
         files::write(&self.root.join(LOCK_FILE), &lock.map_err(unreadable(&self.survey.root))?)?;
 
         let mut folders = modules::Folders::new();
@@ -185,7 +203,9 @@ impl<'a> Workspace<'a> {
             self.site.context.screen.note("Installing the stack's modules and providers.");
             self.fetch_modules(&mut folders, setting).await?;
         }
-        let configuration = self.edit(self.instances(&mut folders)?, setting).await?;
+        let instances = self.instances(&mut folders)?;
+        let has_other_version = instances.iter().any(|instance| instance.module.needs_other_version(setting));
+        let configuration = self.edit(instances, setting, repairs).await?;
         if !is_installed {
             self.download(&["init", "-get=false", "-reconfigure"], |_| {}).await?;
             files::write(&completed_lock, &self.checked_lock()?)?;
@@ -193,7 +213,13 @@ impl<'a> Workspace<'a> {
         }
         let mut command = self.runner.command(&self.program, &self.root, Purpose::Terraform);
         command.args([verb, "-no-color"]).args(self.variable_options());
-        Ok(Prepared { command, replaced: configuration.replaced(), configuration })
+        Ok(Prepared {
+            command,
+            replaced: configuration.replaced(),
+            configuration,
+            has_other_version,
+            retries_placeholders: false,
+        })
     }
 
     /// Version managers choose by `required_version`, so this is asked before the copy is edited. The command reads no backend.
@@ -219,9 +245,14 @@ impl<'a> Workspace<'a> {
     }
 
     /// Supplies the values that the modules lack, and writes their final texts.
-    async fn edit(&self, instances: Vec<Instance>, setting: Setting<'_>) -> Result<Configuration, Failure> {
+    async fn edit(
+        &self,
+        instances: Vec<Instance>,
+        setting: Setting<'_>,
+        repairs: &[Repair],
+    ) -> Result<Configuration, Failure> {
         let modules: BTreeMap<_, _> = instances.iter().map(|instance| (&*instance.folder, &*instance.module)).collect();
-        let mut configuration = Configuration::new(instances.clone(), self.given_values()?);
+        let mut configuration = Configuration::new(instances.clone(), self.given_values()?).repaired(repairs);
         let substitutes = self.invent(&mut configuration).await?;
         files::write_json(&self.runner.folder.join(VARIABLES_FILE), &self.variables(&configuration))?;
         let missing: Vec<String> = configuration.missing_files().iter().map(|file| self.shown(file)).collect();
@@ -231,6 +262,9 @@ impl<'a> Workspace<'a> {
         let uses_aws = modules.values().any(|module| module.providers.contains("aws"));
         for (folder, module) in &modules {
             self.write_overrides(folder, module, uses_aws)?;
+        }
+        if self.was_edited.replace(true) {
+            return Ok(configuration);
         }
         self.note_omissions(&modules, setting)?;
         if !missing.is_empty() {
@@ -339,8 +373,8 @@ impl<'a> Workspace<'a> {
         for (folder, module) in modules {
             for (place, name) in module.omissions(setting) {
                 lines.push(format!("{}:{}: {name}\n", self.shown(&folder.join(place.file)), place.line));
-                // These two change what the user can expect of the stack, so the note always names them.
-                names.insert((!["provisioner", "required_version"].contains(&&*name), name));
+                // These change what the user can expect of the stack, so the note always names them.
+                names.insert((!["provisioner", "required_version", OUTDATED_PROVIDER].contains(&&*name), name));
             }
         }
         files::write(&self.runner.folder.join(IGNORED_FILE), &lines.concat())?;

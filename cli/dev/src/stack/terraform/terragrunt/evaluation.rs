@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use drydock_client::failure::Failure;
 use drydock_commands::stack::source::{read, wrong};
-use drydock_surroundings::{Need, plain_value};
+use drydock_surroundings::{Invention, Need, plain_value};
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -172,6 +172,17 @@ impl<'a> Evaluator<'a> {
             .explained(wrong(&self.folders.unit, "each invented value leads to further values that must be invented")))
     }
 
+    /// Terragrunt doesn't say how an input was computed, so an input counts as invented if it contains an invented value.
+    pub(super) fn invented_inputs(&self, unit: &Unit, inventions: &[Invention]) -> Vec<Invention> {
+        let is_used = |invention: &&Invention| self.invented.iter().any(|source| invention.source.starts_with(source));
+        let mut inputs = Vec::new();
+        for (name, value) in unit.inputs.iter().flatten() {
+            let found = inventions.iter().filter(is_used).filter(|invention| contains(value, &invention.value));
+            inputs.extend(found.map(|invention| Invention { source: format!("var.{name}"), ..invention.clone() }));
+        }
+        inputs
+    }
+
     /// Adds the invented values to a failure that they may have caused.
     pub(super) fn explained(&self, failure: Failure) -> Failure {
         let sources = self.invented.iter().map(String::as_str).collect::<Vec<_>>().join(", ");
@@ -296,6 +307,12 @@ impl<'a> Evaluator<'a> {
     fn shown(&self, file: &Path) -> String {
         file.strip_prefix(&self.site.project_folder).unwrap_or(file).display().to_string()
     }
+}
+
+/// Whether a value is the part, or has it in its text. A short part would be found by accident.
+fn contains(whole: &Value, part: &Value) -> bool {
+    let [whole, part] = [whole, part].map(|value| value.as_str().map_or_else(|| value.to_string(), str::to_owned));
+    whole == part || (part.len() > "false".len() && whole.contains(&part))
 }
 
 fn remove_from_texts(value: &mut Value, part: &str) {

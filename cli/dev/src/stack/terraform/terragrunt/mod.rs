@@ -5,7 +5,6 @@ mod module;
 mod needs;
 mod rewrite;
 mod source;
-mod syntax;
 #[cfg(test)]
 mod tests;
 mod tree;
@@ -15,6 +14,7 @@ use std::path::{Path, PathBuf};
 use drydock_client::failure::Failure;
 use drydock_commands::stack::source::wrong;
 use drydock_project::plan::Terraform;
+use drydock_surroundings::Invention;
 use evaluation::Evaluator;
 use module::Root;
 use source::Source;
@@ -32,6 +32,8 @@ pub(super) struct Rendered {
     pub(super) stack: Terraform,
     /// The folder that the module's files were copied from, if it is local, so that findings name the user's files.
     pub(super) original: Option<PathBuf>,
+    /// The variables whose values have something invented in them.
+    pub(super) inputs: Vec<Invention>,
 }
 
 /// None of these paths leads through a link.
@@ -68,8 +70,9 @@ pub(super) async fn render(unit: &Terraform, site: &Site) -> Result<Rendered, Fa
         .await
         .map_err(|failure| evaluator.explained(failure))?;
     let is_in_shell = |name: &str| std::env::var_os(format!("TF_VAR_{name}")).is_some();
+    let inputs = evaluator.invented_inputs(&evaluated, &site.surroundings().await?.inventions().await);
     let stack = Root::new(&source, &folders)?.write(evaluated, unit, is_in_shell)?;
-    Ok(Rendered { stack, original: source.is_local.then_some(source.module) })
+    Ok(Rendered { stack, original: source.is_local.then_some(source.module), inputs })
 }
 
 /// Only an evaluation could tell exactly, and this runs for every saved file. A needless evaluation ends with "up to date".

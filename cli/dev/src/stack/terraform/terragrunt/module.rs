@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use drydock_client::failure::Failure;
 use drydock_commands::stack::source::{read, wrong};
+use drydock_project::hcl::parse;
 use drydock_project::plan::Terraform;
 use drydock_surroundings::{Need, Shape};
 use drydock_terraform::read_variables;
@@ -17,7 +18,7 @@ use super::Folders;
 use super::evaluation::{ExtraArguments, Unit};
 use super::needs;
 use super::source::Source;
-use super::syntax::parse;
+
 use super::tree::{Entry, Tree};
 use crate::stack::files;
 

@@ -9,6 +9,7 @@ use std::fmt::Write as _;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
+use drydock_project::hcl::parse;
 use drydock_surroundings::{Need, Shape};
 use drydock_terraform::quoted;
 use hcl_edit::Span as _;
@@ -19,7 +20,7 @@ use hcl_edit::visit::{self, Visit};
 use serde_json::Value;
 
 use super::needs::{self, named, unnamed};
-use super::syntax::parse;
+
 use crate::stack::files;
 
 /// In the work folder: the gaps' values, the applied units' outputs by their folders, and the paths of the edited files.
@@ -375,7 +376,7 @@ impl Rewriter<'_> {
             "get_terraform_command" => quoted("apply"),
             // Terragrunt would fetch the source to answer this. Terraform's paths are relative to that folder anyway.
             "get_working_dir" => quoted("."),
-            "get_env" => match self.variable(first, call.args.len() > 1, &purpose, need) {
+            "get_env" => match self.variable(first, call.args.iter().nth(1), &purpose, need) {
                 Some(text) => text,
                 None => return,
             },
@@ -404,14 +405,27 @@ impl Rewriter<'_> {
     }
 
     /// `None` if the call's own default applies.
-    fn variable(&mut self, name: Option<&str>, has_default: bool, purpose: &str, need: Need) -> Option<String> {
+    fn variable(
+        &mut self,
+        name: Option<&str>,
+        default: Option<&Expression>,
+        purpose: &str,
+        need: Need,
+    ) -> Option<String> {
         let value = name.and_then(|name| self.setting.environment.get(name));
         let name = name.unwrap_or(purpose);
         let source = format!("env.{name}");
         match value {
             _ if self.setting.values.contains_key(&source) => Some(self.gap(source, need, true)),
             Some(value) => Some(quoted(value)),
-            None => (!has_default).then(|| self.gap(source, named(name, need), true)),
+            None => match default.map(Expression::as_str) {
+                None => Some(self.gap(source, named(name, need), true)),
+                // A pipeline may set another value, so the default is listed as a guess.
+                Some(Some(text)) if !name.starts_with("AWS_") => {
+                    Some(self.gap(source, unnamed(Shape::OneOf(vec![text.into()])), false))
+                }
+                Some(_) => None,
+            },
         }
     }
 
