@@ -66,6 +66,10 @@ fn a_refused_setting_of_a_container_hides_no_other_mistake() {
     let failures: Vec<Finding> = deploy(&template).findings().into_iter().filter(is_failure).collect();
     assert_eq!(failures.len(), mistakes.len(), "{failures:#?}");
     mistakes.iter().for_each(|(.., words)| assert_says(&failures, words));
+
+    let template = template.replace("      ExecutionRoleArn: !GetAtt ExecutionRole.Arn\n", "");
+    let failures: Vec<Finding> = deploy(&template).findings().into_iter().filter(is_failure).collect();
+    ["executionRoleArn", "8192 memory", "ingress rule"].iter().for_each(|words| assert_says(&failures, words));
 }
 
 /// The JSON pointers of a value and of all values in it, without the insides of functions.

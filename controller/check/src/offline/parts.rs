@@ -1,6 +1,7 @@
 //! Creates a refused resource without the parts that are refused, so that one mistake doesn't hide the others.
 
 use drydock_cloudformation::dry::Creation;
+use drydock_cloudformation::placeholder;
 use drydock_cloudformation::proto::state::PlannedResource;
 use drydock_kit::resources::{Failure, ResourceType, text};
 use serde_json::Value;
@@ -20,8 +21,10 @@ const DISPENSABLE: &str = "CapacityProviderStrategy GatewayConnectors LoadBalanc
     AlarmActions OKActions InsufficientDataActions Tags";
 const SIZE: &str = "Cpu Memory MemoryReservation";
 const HOST_PORT: &str = "HostPort";
+/// The mistake is this property's absence, so a definition without this part has an unknown role.
+const EXECUTION_ROLE: &str = "ExecutionRoleArn";
 /// The dispensable settings of containers. The names in one entry require each other, and no entry requires another one.
-const OF_CONTAINERS: [&str; 10] = [
+const OF_CONTAINERS: [&str; 11] = [
     SIZE,
     HOST_PORT,
     "LogConfiguration FirelensConfiguration",
@@ -32,6 +35,7 @@ const OF_CONTAINERS: [&str; 10] = [
     "LinuxParameters Privileged DockerSecurityOptions",
     "Ulimits SystemControls",
     "Links Hostname ExtraHosts DnsServers DnsSearchDomains DisableNetworking",
+    EXECUTION_ROLE,
 ];
 
 /// Properties that are left out together.
@@ -77,6 +81,11 @@ impl Part {
             }
             // In the other modes, a container would get a random port, which the security groups may not admit.
             Self::Settings(HOST_PORT) if !matches!(properties["NetworkMode"].as_str(), Some("awsvpc" | "host")) => {}
+            Self::Settings(EXECUTION_ROLE) => {
+                if properties[EXECUTION_ROLE].is_null() {
+                    properties[EXECUTION_ROLE] = placeholder::of(EXECUTION_ROLE).into();
+                }
+            }
             Self::Settings(names) => {
                 for container in items_mut(properties, "ContainerDefinitions") {
                     remove(container, names);
