@@ -1,13 +1,15 @@
 //! Reads, plans and changes resources. A resource that fails through no fault of the stack becomes a placeholder: Terraform gets its
 //! planned state with invented attributes, and carries on.
 
+use std::collections::BTreeSet;
 use std::fs::{File, TryLockError};
 use std::io;
+use std::net::IpAddr;
 use std::path::Path;
 use std::time::Duration;
 
 use bytes::Bytes;
-use drydock_surroundings::{DOMAIN, is_placeholder};
+use drydock_surroundings::{DOMAIN, Kind, is_placeholder};
 use prost::Message as _;
 use rmpv::Value;
 
@@ -56,6 +58,23 @@ async fn await_build(lock: &Path) -> io::Result<()> {
     }
 }
 
+/// A service without its blocks for some target groups.
+fn without_groups(service: &Value, groups: &BTreeSet<String>) -> Value {
+    let mut service = service.clone();
+    for (_, blocks) in fields_mut(&mut service).filter(|(name, _)| *name == "load_balancer") {
+        if let Value::Array(blocks) = blocks {
+            blocks.retain(|block| text(block, "target_group_arn").is_none_or(|arn| !groups.contains(arn)));
+        }
+    }
+    service
+}
+
+/// The arguments whose whole values are invented texts.
+fn invented_arguments(object: &Value) -> Vec<&str> {
+    let is_invented = |text: &str| is_placeholder(text) && !text.starts_with("arn:") && !text.contains(['{', '[']);
+    fields(object).filter(|(_, value)| value.as_str().is_some_and(is_invented)).map(|(name, _)| name).collect()
+}
+
 impl Instance {
     pub(crate) async fn read(&self, message: Bytes) -> io::Result<ReadResponse> {
         let mut request = ReadRequest::decode(message)?;
@@ -70,6 +89,7 @@ impl Instance {
             return Ok(ReadResponse { state: Some(encode(&Value::Nil)?), ..ReadResponse::default() });
         }
         if note.as_ref().is_some_and(|note| !note.exists) {
+            self.note_absence(&request.type_name, &decode(Some(&request.state))?).await;
             return Ok(unchanged);
         }
         let prior = decode(Some(&request.state))?;
@@ -171,6 +191,11 @@ impl Instance {
             self.await_all_others().await;
             (response, refusal) = self.attempt(&request).await?;
         }
+        if refusal.is_some()
+            && let Some(response) = self.without_unlinked_groups(request.clone(), &planned).await?
+        {
+            return Ok(response);
+        }
         let mut state = decode(response.state.as_ref())?;
         restore(&mut state, &planned, &sent);
         self.remember(&state).await;
@@ -194,6 +219,42 @@ impl Instance {
         self.placeholder(&request.type_name, planned, &state, &note).await
     }
 
+    /// ECS refuses a target group that no listener uses. If that listener is a placeholder, the service runs without the group.
+    async fn without_unlinked_groups(
+        &self,
+        mut request: ApplyRequest,
+        planned: &Value,
+    ) -> io::Result<Option<ApplyResponse>> {
+        let unlinked = self.proxy.stack.lock().await.unlinked_groups.clone();
+        let whole = decode(Some(&request.planned))?;
+        let reduced = without_groups(&whole, &unlinked);
+        if request.type_name != "aws_ecs_service" || reduced == whole {
+            return Ok(None);
+        }
+        request.planned = encode(&reduced)?;
+        request.config = encode(&without_groups(&decode(Some(&request.config))?, &unlinked))?;
+        let (response, _) = self.attempt(&request).await?;
+        if errors_in(&response.diagnostics).is_some() {
+            return Ok(None);
+        }
+        let state = decode(response.state.as_ref())?;
+        self.remember(&state).await;
+        let message = "It runs without a target group whose listener is a placeholder".to_owned();
+        let note = Note { blame: Blame::Unknown, message, exists: true };
+        self.placeholder(&request.type_name, planned.clone(), &state, &note).await.map(Some)
+    }
+
+    async fn note_absence(&self, type_name: &str, placeholder: &Value) {
+        if type_name.ends_with("_listener") || type_name.ends_with("_listener_rule") {
+            let groups =
+                texts(placeholder).into_iter().filter(|text| Kind::of_literal(text) == Some(Kind::TargetGroup));
+            self.proxy.stack.lock().await.unlinked_groups.extend(groups.map(str::to_owned));
+        } else if type_name == "aws_ecs_task_definition" {
+            let names = ["arn", "family"].into_iter().filter_map(|name| text(placeholder, name));
+            self.proxy.stack.lock().await.absent_definitions.extend(names.map(str::to_owned));
+        }
+    }
+
     /// The id and the ARN of the stand-in that has the name and the kind of a new resource.
     async fn namesake(&self, type_name: &str, planned: &Value) -> Option<Value> {
         let name = names_of(type_name, planned).next()?;
@@ -208,9 +269,10 @@ impl Instance {
     async fn blame(&self, type_name: &str, object: &Value, error: &str, refusal: Option<&Refusal>) -> Blame {
         let inventions = self.proxy.surroundings.inventions().await;
         let given = texts(object);
-        let all_stand_ins = inventions.iter().flat_map(|invention| &invention.ids);
+        let stack = self.proxy.stack.lock().await;
+        let all_stand_ins = inventions.iter().flat_map(|invention| &invention.ids).chain(&stack.invented);
         let stand_ins: Vec<&str> = all_stand_ins.map(String::as_str).filter(|id| given.contains(id)).collect();
-        let own = &self.proxy.stack.lock().await.own;
+        let own = &stack.own;
         let is_unknown = |text: &&str| {
             is_placeholder(text) || text.contains(DOMAIN) || (is_generated_id(text) && !own.contains(*text))
         };
@@ -222,6 +284,7 @@ impl Instance {
             has_invented_name: names_of(type_name, object)
                 .any(|name| is_placeholder(name) || stand_ins.contains(&name)),
             has_outside_parent: parents(type_name, object).any(|name| !own.contains(name)),
+            invented_arguments: invented_arguments(object),
             stand_ins,
         }
         .blame()
@@ -243,6 +306,12 @@ impl Instance {
         }
         let schema = self.proxy.plugins.resource_schema(type_name).await?;
         self.inventor(type_name, &planned).complete(&mut state, &schema.attributes);
+        self.note_absence(type_name, &state).await;
+        // An address can't have a placeholder's mark.
+        let new =
+            fields(&state).filter(|(name, _)| is_unknown(&planned[*name])).filter_map(|(_, value)| value.as_str());
+        let addresses = new.filter(|text| text.parse::<IpAddr>().is_ok()).map(str::to_owned);
+        self.proxy.stack.lock().await.invented.extend(addresses);
         Ok(ApplyResponse {
             state: Some(encode(&state)?),
             private: note.to_private(),

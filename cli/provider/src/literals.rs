@@ -126,6 +126,11 @@ impl Instance {
             }
         }
         if let Some(asked) = text(planned, "task_definition").filter(|_| type_name == "aws_ecs_service") {
+            // A stand-in lets a check examine the service, but must not run in place of the stack's own containers.
+            let is_own = |own: &String| asked == own || asked.split(':').next() == Some(own);
+            if !proxy.settings.is_check && proxy.stack.lock().await.absent_definitions.iter().any(is_own) {
+                return Ok(());
+            }
             let (region, expected) = (self.region_of(planned), expected_by(planned));
             if let Some(arn) = proxy.surroundings.task_definition(region, asked, &expected).await? {
                 proxy.literals.0.lock().await.insert(definition_source(asked), arn);

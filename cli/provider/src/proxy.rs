@@ -43,6 +43,12 @@ pub(crate) struct Stack {
     pub(crate) own: BTreeSet<String>,
     /// The names that its resources have, or will get.
     pub(crate) names: BTreeSet<String>,
+    /// The invented addresses of its placeholders.
+    pub(crate) invented: BTreeSet<String>,
+    /// The target groups to which its placeholders would have sent requests.
+    pub(crate) unlinked_groups: BTreeSet<String>,
+    /// The ARNs and the families of its task definitions that are placeholders.
+    pub(crate) absent_definitions: BTreeSet<String>,
     /// The names and the types of the resources that are yet to be created. Resources of different types often share a name.
     pub(crate) coming: BTreeSet<(String, String)>,
 }

@@ -37,13 +37,10 @@ impl Refusal {
         Some(Self { origin, request_id, message })
     }
 
-    /// The provider waits minutes for a missing resource, because AWS may be slow to show a new one. Drydock never is.
+    /// The provider repeats some writes for minutes, because AWS may be slow to show a new resource. Drydock never is.
     pub(crate) fn ends_retries<'a>(&self, earlier: impl Iterator<Item = &'a Self>) -> bool {
-        let is_lasting = matches!(self.origin, Origin::Missing(_) | Origin::Gap)
-            || self.message.as_deref().is_some_and(is_placeholder);
-        is_lasting
-            && earlier.filter(|other| other.origin == self.origin && other.message == self.message).count()
-                >= REPEATS_MAX
+        let repeats = earlier.filter(|other| other.origin == self.origin && other.message == self.message);
+        self.origin != Origin::Machine && repeats.count() >= REPEATS_MAX
     }
 }
 
@@ -77,6 +74,8 @@ pub(crate) struct Circumstances<'a> {
     pub(crate) has_unknowns: bool,
     /// The ids, ARNs and names of the stand-ins that it refers to.
     pub(crate) stand_ins: Vec<&'a str>,
+    /// The names of its arguments that have invented texts.
+    pub(crate) invented_arguments: Vec<&'a str>,
     /// Whether a part of its name is invented, or a stand-in has that name.
     pub(crate) has_invented_name: bool,
     /// Whether it is a part of a resource outside the stack, as a record is of its zone.
@@ -90,7 +89,13 @@ impl Circumstances<'_> {
         };
         // The provider's own words quote the resource's name, so only the cluster's message shows what the refusal is about.
         let message = refusal.message.as_deref().unwrap_or(self.error);
-        let quotes_unknown = is_placeholder(message) || self.stand_ins.iter().any(|id| message.contains(id));
+        // Some messages name the field instead of quoting its value.
+        let words: Vec<String> =
+            message.split(|letter: char| !letter.is_alphanumeric()).map(str::to_lowercase).collect();
+        let is_named = |argument: &&str| words.iter().any(|word| word.ends_with(&argument.replace('_', "")));
+        let quotes_unknown = is_placeholder(message)
+            || self.invented_arguments.iter().any(is_named)
+            || self.stand_ins.iter().any(|id| message.contains(id));
         match &refusal.origin {
             Origin::Gap => Blame::Gap,
             Origin::Machine => Blame::Machine,
@@ -148,7 +153,7 @@ mod tests {
     fn only_a_repeated_refusal_that_will_last_ends_the_retries() {
         let with = |origin, message: &str| refusal(origin, "1", &format!("<Message>{message}</Message>")).unwrap();
         for (one, expected) in
-            [(with("missing%20a", "No."), true), (with("aws", INVENTED), true), (with("aws", "No."), false)]
+            [(with("missing%20a", "No."), true), (with("aws", "No."), true), (with("machine", "No."), false)]
         {
             assert_eq!(one.ends_retries([&one, &one].into_iter()), expected, "{one:?}");
             assert!(!one.ends_retries([&one, &with("missing%20a", "Other."), &with("quota", "No.")].into_iter()));
@@ -166,6 +171,7 @@ mod tests {
             own: &own,
             has_unknowns: false,
             stand_ins: vec!["sg-stand-in"],
+            invented_arguments: vec!["master_username"],
             has_invented_name: false,
             has_outside_parent: false,
         };
@@ -197,6 +203,7 @@ mod tests {
     #[test]
     fn a_refusal_that_is_about_something_invented_is_no_mistake() {
         assert_eq!(blame(Some("aws"), &format!("{INVENTED} is too long."), |_| {}), Blame::Unknown);
+        assert_eq!(blame(Some("aws"), "MasterUsername is too long.", |_| {}), Blame::Unknown);
         assert_eq!(blame(Some("aws"), "sg-stand-in is in another VPC.", |_| {}), Blame::Unknown);
         assert_eq!(blame(Some("aws"), "No.", |it| it.has_invented_name = true), Blame::Unknown);
         assert_eq!(blame(Some("aws"), "No.", |it| it.has_outside_parent = true), Blame::Unknown);

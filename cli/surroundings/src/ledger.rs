@@ -9,6 +9,8 @@ use drydock_client::failure::Failure;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use crate::names::words::{is_among, split};
+
 /// A value that Drydock made up.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Invention {
@@ -20,6 +22,15 @@ pub struct Invention {
     pub ids: Vec<String>,
     /// Whether a part of the value is a guess, which `check` can't recognize by itself.
     pub is_guess: bool,
+}
+
+impl Invention {
+    /// Whether the value names the environment. A stack is written for each of those, so any choice gives a stack that its authors deploy.
+    #[must_use]
+    pub fn is_environment(&self) -> bool {
+        let name = split(self.source.rsplit('.').next().unwrap_or_default()).concat();
+        is_among(name.trim_end_matches("name"), "appenv env environment stage workspace") && self.value.is_string()
+    }
 }
 
 /// The content of the file. Values are computed and resources are looked up each time, so nothing here can outlive its cluster in a

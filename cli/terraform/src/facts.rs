@@ -19,7 +19,7 @@ pub struct Inputs {
     pub sources: BTreeSet<String>,
     /// Those of them that are in a condition, a comparison, an index or key, a `lookup()`, a `for_each` or a `count`.
     pub deciding: BTreeSet<String>,
-    /// The sources that only reach the variables, commands and labels in a document of JSON. They aren't among the others.
+    /// The sources and blocks that only reach the variables, commands and labels in a document of JSON. They aren't among the others.
     pub carried: BTreeSet<String>,
     /// The addresses of managed blocks.
     pub resources: BTreeSet<String>,
@@ -64,7 +64,7 @@ impl Marks {
     }
 
     pub(crate) fn carried(&self) -> Self {
-        self.with_roles(|role| if role == Role::Resource { role } else { Role::Carried })
+        self.with_roles(|_| Role::Carried)
     }
 
     /// A document that is decoded may be used in any way.

@@ -1,6 +1,6 @@
 //! Orders the variables, locals, outputs and blocks of all module instances, so that one pass in each direction analyses them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::rc::Rc;
 
@@ -147,6 +147,16 @@ impl Graph {
                     name => kind != "module" && name != "depends_on",
                 };
                 vertex.node.children.iter().filter(is_read).for_each(|child| child.visit(&mut add));
+            }
+        }
+        found
+    }
+
+    /// The given vertices, and all that refer to them, directly or not.
+    pub(crate) fn with_dependents(&self, mut found: BTreeSet<usize>) -> BTreeSet<usize> {
+        for &index in &self.order {
+            if self.dependencies(&self.vertices[index]).iter().any(|needed| found.contains(needed)) {
+                found.insert(index);
             }
         }
         found

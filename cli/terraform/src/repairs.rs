@@ -160,8 +160,8 @@ impl Configuration {
     }
 
     /// The blocks and locals that have a line of a file. A module that is called twice has each of them twice.
-    fn vertices_at<'a>(&'a self, file: &'a Path, line: usize) -> impl Iterator<Item = &'a Vertex> {
-        self.graph.vertices.iter().filter(move |vertex| {
+    fn vertices_at<'a>(&'a self, file: &'a Path, line: usize) -> impl Iterator<Item = (usize, &'a Vertex)> {
+        self.graph.vertices.iter().enumerate().filter(move |(_, vertex)| {
             let (own_file, lines) = self.place(vertex);
             own_file == file && lines.contains(&line)
         })
@@ -170,44 +170,50 @@ impl Configuration {
     /// The address of the block or the local that has a line of a file.
     #[must_use]
     pub fn address_at(&self, file: &Path, line: usize) -> Option<String> {
-        self.vertices_at(file, line).next().map(|vertex| self.graph.instances[vertex.instance].address(&vertex.address))
+        self.vertices_at(file, line)
+            .next()
+            .map(|(_, vertex)| self.graph.instances[vertex.instance].address(&vertex.address))
     }
 
-    /// The resources and lookups on which the `count` or `for_each` of the block at a line depends.
+    /// The resources and lookups on which the `count` or `for_each` of the blocks at some lines depends. The evaluation finds more than
+    /// Terraform does, so those that need one of these blocks themselves are left out.
     #[must_use]
-    pub fn prerequisites(&self, file: &Path, line: usize) -> BTreeSet<String> {
-        let lookups = self.vertices("data").map(|(_, block)| block).filter(|block| !self.graph.is_replaced(block));
-        let lookups: Vec<String> = lookups.map(|block| self.graph.source(block)).collect();
-        let mut addresses = BTreeSet::new();
-        for vertex in self.vertices_at(file, line) {
-            let Inputs { sources, resources, .. } = self.existence(vertex);
-            addresses.extend(resources);
-            let is_read = |lookup: &&String| sources.iter().any(|source| source.starts_with(&format!("{lookup}.")));
-            addresses.extend(lookups.iter().filter(is_read).cloned());
-        }
-        addresses
+    pub fn prerequisites(&self, places: &[(PathBuf, usize)]) -> BTreeSet<String> {
+        let blocked: BTreeSet<usize> =
+            places.iter().flat_map(|(file, line)| self.vertices_at(file, *line)).map(|(index, _)| index).collect();
+        let counts: Vec<Inputs> = blocked.iter().map(|index| self.existence(&self.graph.vertices[*index])).collect();
+        let blocked = self.graph.with_dependents(blocked);
+        let blocks = self.vertices("resource").chain(self.vertices("data"));
+        let blocks = blocks.filter(|(index, block)| !blocked.contains(index) && !self.graph.is_replaced(block));
+        let is_needed = |address: &String| {
+            let is_read = |source: &String| source.starts_with(&format!("{address}."));
+            counts.iter().any(|count| count.resources.contains(address) || count.sources.iter().any(is_read))
+        };
+        blocks.map(|(_, block)| self.graph.source(block)).filter(is_needed).collect()
     }
 
     fn places<'a>(&'a self, fault: &'a Fault) -> impl Iterator<Item = Place<'a>> {
         let line = 1 + fault.edited.get(..fault.bytes.start).unwrap_or_default().matches('\n').count();
-        self.vertices_at(&fault.file, line).filter_map(move |vertex| {
+        self.vertices_at(&fault.file, line).filter_map(move |(_, vertex)| {
             let module = &self.graph.instances[vertex.instance].module;
             let file = module.file_at(vertex.node.span.start).filter(|file| !file.is_json())?;
             let [start, end] = [fault.bytes.start, fault.bytes.end].map(|at| original_offsets(file, &fault.edited, at));
             let span = start?.start..end?.end;
-            let argument = argument_at(&vertex.node, &span)?;
+            // An error about an argument's name can't be repaired by any value.
+            let argument = argument_at(&vertex.node, &span).filter(|argument| argument.value_span.start < span.end)?;
             let inner = |expr: &&'a Expr| expr.parts().into_iter().find(|part| covers(&part.span, &span));
             let chain = std::iter::successors(argument.value.as_ref(), inner).collect();
             Some(Place { vertex, file, span, argument, chain })
         })
     }
 
-    /// Whether a root variable is left at a default that is empty. Teams often set those in a file that they don't commit.
+    /// Whether a root variable is left at a default that is empty or zero. Teams often set those in a file that they don't commit.
     fn is_blank(&self, source: &str) -> bool {
         let variable = self.graph.find(0, source).filter(|_| source.starts_with("var."));
         variable.filter(|_| !self.values.contains_key(source)).is_some_and(|index| {
             let fact = &self.facts[index];
-            fact.length() == Some(0) || matches!(&fact.known, Known::Scalar(value) if value.is_null() || value == "")
+            fact.length() == Some(0)
+                || matches!(&fact.known, Known::Scalar(value) if value.is_null() || value == "" || value == 0)
         })
     }
 

@@ -7,6 +7,7 @@ use drydock_client::failure::Failure;
 use drydock_cloudformation::placeholder;
 use drydock_kit::authorization::Arn;
 use drydock_model::arn::is_region_name;
+use drydock_model::requests::parameters::secret_reference;
 use drydock_proto::control::assets_client::AssetsClient;
 use drydock_proto::control::{AssetLocation, UploadAssetRequest};
 use drydock_proto::ecs::{
@@ -30,7 +31,7 @@ const VERSIONS_MAX: i64 = 100;
 /// What the containers of a definition read.
 #[derive(Debug, Default, PartialEq, Eq)]
 struct Needs<'a> {
-    /// By their ARNs: the variables that get each key. The empty key is the whole value.
+    /// By their ARNs or names: the variables that get each key. The empty key is the whole value.
     secrets: BTreeMap<&'a str, BTreeMap<&'a str, Vec<String>>>,
     /// By their names or ARNs: the variables that get them.
     parameters: BTreeMap<&'a str, Vec<String>>,
@@ -42,6 +43,9 @@ struct Needs<'a> {
 impl<'a> Needs<'a> {
     fn add_value(&mut self, variable: &str, from: &'a str) {
         let variables = match Literal::of(from) {
+            _ if let Some((secret, _)) = secret_reference(from) => {
+                self.secrets.entry(secret).or_default().entry("").or_default()
+            }
             Some(Literal { kind: Kind::Secret, tail, .. }) => {
                 let key = tail.split(':').nth(1).unwrap_or_default();
                 self.secrets.entry(&from[..from.len() - tail.len()]).or_default().entry(key).or_default()
@@ -90,10 +94,11 @@ impl Visit<'_> {
         definition.container_definitions.iter().for_each(|container| needs.add(container));
         let home = self.scope.region.clone();
         for (arn, keys) in needs.secrets {
-            let Some((name, literal)) = Kind::Secret.name_in(arn).zip(Literal::of(arn)) else { continue };
-            self.enter(literal.arn.region, &home)?;
+            let Some(name) = Kind::Secret.name_in(arn) else { continue };
+            let literal = Literal::of(arn);
+            self.enter(literal.as_ref().map_or("", |literal| literal.arn.region), &home)?;
             // In this account, a task finds a secret only by its own ARN. A stand-in's name has the six characters too, so it matches.
-            let found = match self.scope.contains(&literal.arn) {
+            let found = match literal.is_none_or(|literal| self.scope.contains(&literal.arn)) {
                 true => self.find_secret(arn).await?,
                 false => self.find_stored(Kind::Secret, arn).await?,
             };
@@ -227,5 +232,19 @@ impl Visit<'_> {
 
     pub(super) async fn create_log_group(&self, name: &str) -> Result<(), Failure> {
         self.write(CreateLogGroupRequest { log_group_name: some(name), ..Default::default() }).await.map(drop)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_parameter_that_refers_to_a_secret_needs_that_secret() {
+        let mut needs = Needs::default();
+        needs.add_value("TOKEN", "/aws/reference/secretsmanager/shop/token");
+        needs.add_value("IMAGE", "/aws/service/ecs/image");
+        let secrets = [("shop/token", [("", vec!["TOKEN".to_owned()])].into())].into();
+        assert_eq!(needs, Needs { secrets, ..Needs::default() });
     }
 }

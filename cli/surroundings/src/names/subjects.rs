@@ -168,6 +168,8 @@ pub(super) const ARGUMENTS: &[(&str, &str, &str)] = &[
     ("dnsnamespace", "name", "domain_name"),
     ("kmsalias", "name aliasname", "new_alias"),
     ("ssmparameter", "name", "path"),
+    // Anything can be kept in a secret.
+    ("secret", "secretstring", ""),
     ("elasticache", "subnetgroupname", "cache_subnet_group_name"),
     ("elasticache", "clusterid replicationgroupid", "name"),
     ("rdscluster", "clusteridentifier", "name"),

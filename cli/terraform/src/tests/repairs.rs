@@ -100,6 +100,7 @@ fn an_error_is_a_mistake_unless_the_real_account_could_give_another_value() {
         assert_eq!(diagnose(&configuration, value, is_late).unwrap().is_mistake, expected, "{value} {is_late}");
     }
     assert!(!diagnose(&root(&stack("count = aws_eip.plain.id")), "aws_eip.plain.id", false).unwrap().is_mistake);
+    assert_eq!(diagnose(&root(&stack("field = var.guess")), "field", false), None);
     assert_eq!(diagnose(&root(&stack("")), r#"resource "aws_lb" "main""#, false), None);
 }
 
@@ -133,7 +134,9 @@ fn a_repair_has_a_value_for_its_argument_and_casts_doubt_on_it() {
 fn the_count_of_any_block_has_its_prerequisites() {
     let text = "resource \"aws_eip\" \"a\" {}\ndata \"aws_vpc\" \"b\" {}\ndata \"aws_vpc\" \"c\" {\n  count = aws_eip.a.id == data.aws_vpc.b.id ? 1 : 0\n}\n";
     let expected = BTreeSet::from(["aws_eip.a".to_owned(), "data.aws_vpc.b".to_owned()]);
-    assert_eq!(root(text).prerequisites(Path::new(FILE), 4), expected);
+    assert_eq!(root(text).prerequisites(&[(FILE.into(), 4)]), expected);
+    let circular = text.replace("\"a\" {}", "\"a\" { tags = data.aws_vpc.c[0].tags }");
+    assert_eq!(root(&circular).prerequisites(&[(FILE.into(), 4)]), BTreeSet::from(["data.aws_vpc.b".to_owned()]));
     assert_eq!(root(text).address_at(Path::new(FILE), 4).as_deref(), Some("data.aws_vpc.c"));
 }
 

@@ -125,9 +125,12 @@ impl Supplier<'_> {
         let value = plain(&self.surroundings.value(&self.copy.scope.region, source, need).await?);
         if let Some(invention) = self.surroundings.inventions().await.iter().find(|one| one.source == source) {
             self.copy.invented.extend(value.split(',').filter(|item| !item.is_empty()).map(str::to_owned));
-            self.copy
-                .guessed
-                .extend(source.strip_prefix("parameter.").filter(|_| invention.is_guess).map(str::to_owned));
+            self.copy.guessed.extend(
+                source
+                    .strip_prefix("parameter.")
+                    .filter(|_| invention.is_guess && !invention.is_environment())
+                    .map(str::to_owned),
+            );
         }
         Ok(value)
     }

@@ -35,6 +35,7 @@ enum Step {
     /// Apply these addresses first.
     Stage(BTreeSet<String>),
     Repair(Vec<Problem>),
+    Repeat,
     End(Vec<Problem>, Result<bool, Failure>),
 }
 
@@ -42,13 +43,13 @@ async fn next_step(
     report: Report<'_>,
     workspace: &Workspace<'_>,
     root: &Root<'_>,
-    tried: &BTreeSet<String>,
+    tried: &[BTreeSet<String>],
     is_last: bool,
 ) -> Result<Step, Failure> {
     // A stack that has grown over time may count by the attributes of resources, which Terraform can't plan from nothing. Its authors
     // have created those resources first.
-    let prerequisites: BTreeSet<String> = report.prerequisites().difference(tried).cloned().collect();
-    if !prerequisites.is_empty() && !is_last {
+    let prerequisites = report.prerequisites();
+    if !prerequisites.is_empty() && !tried.contains(&prerequisites) && !is_last {
         return Ok(Step::Stage(prerequisites));
     }
     let inventions = root.inventions(workspace.site).await?;
@@ -60,6 +61,9 @@ async fn next_step(
     let has_final_mistake = problems.iter().any(|problem| problem.is_mistake && !is_repairable(problem));
     if problems.iter().any(is_repairable) && !has_final_mistake && !is_last {
         return Ok(Step::Repair(problems.into_iter().filter(is_repairable).collect()));
+    }
+    if report.deserves_another_run() && !has_final_mistake && !is_last {
+        return Ok(Step::Repeat);
     }
     if is_check && has_final_mistake {
         return Ok(Step::End(problems.into_iter().filter(|problem| problem.is_mistake).collect(), Ok(false)));
@@ -73,7 +77,8 @@ pub(super) async fn apply(root: &Root<'_>, workspace: &Workspace<'_>, is_retry: 
     files::remove(&file)?;
     let mut repairs: Vec<Repair> = Vec::new();
     let mut problems = Vec::new();
-    let (mut targets, mut tried) = (BTreeSet::new(), BTreeSet::new());
+    let mut targets = BTreeSet::new();
+    let (mut tried, mut applied) = (Vec::new(), Vec::new());
     let mut prepared = Box::pin(workspace.prepare("apply", &repairs)).await?;
     prepared.retries_placeholders = is_retry;
     let mut runs = 0;
@@ -83,9 +88,7 @@ pub(super) async fn apply(root: &Root<'_>, workspace: &Workspace<'_>, is_retry: 
         let report = change(root, workspace, &prepared, "apply", &targets).await?;
         match Box::pin(next_step(report, workspace, root, &tried, is_last)).await? {
             Step::Stage(prerequisites) => {
-                // If a stage needs an earlier one, it gets its turn again afterwards.
-                tried.retain(|address| !targets.contains(address) || prerequisites.contains(address));
-                tried.extend(prerequisites.iter().cloned());
+                tried.push(prerequisites.clone());
                 targets = prerequisites;
             }
             Step::Repair(found) => {
@@ -102,7 +105,12 @@ pub(super) async fn apply(root: &Root<'_>, workspace: &Workspace<'_>, is_retry: 
                 let retries_placeholders = prepared.retries_placeholders;
                 prepared = Prepared { retries_placeholders, ..Box::pin(workspace.prepare("apply", &repairs)).await? };
             }
-            Step::End(_, Ok(true)) if !targets.is_empty() => targets.clear(),
+            Step::Repeat => {}
+            Step::End(_, Ok(true)) if !targets.is_empty() => {
+                // A stage that needed this one gets its turn again.
+                applied.push(std::mem::take(&mut targets));
+                tried.clone_from(&applied);
+            }
             Step::End(mistakes, is_complete) => {
                 problems.extend(mistakes);
                 return Ok(Outcome { prepared, problems, is_complete });

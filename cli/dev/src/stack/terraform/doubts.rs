@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use drydock_proto::control::{Doubt, DoubtfulResource, Respect};
-use drydock_surroundings::Invention;
+use drydock_surroundings::{Invention, is_placeholder};
 use drydock_terraform::{Block, Inputs};
 use serde_json::Value;
 
@@ -46,7 +46,6 @@ const INDEPENDENT: [&str; 12] = [
     "tags",
     "timeouts",
 ];
-const ENVIRONMENT_NAMES: [&str; 5] = ["app_env", "env", "environment", "stage", "workspace"];
 const ALL: &[Respect] = &[Respect::Configuration, Respect::Permissions, Respect::Network];
 
 /// The respect in which a resource of this type changes those that it refers to. Most types change none.
@@ -97,12 +96,6 @@ fn is_only_a_name(value: &Value) -> bool {
     }
 }
 
-/// A stack that chooses by its environment's name is written for each of them, so any choice gives a stack that its authors deploy.
-fn is_environment(invention: &Invention) -> bool {
-    let name = invention.source.rsplit('.').next().unwrap_or_default().to_lowercase();
-    ENVIRONMENT_NAMES.contains(&name.trim_end_matches("_name")) && invention.value.is_string()
-}
-
 /// The values that were invented for a stack.
 pub(super) struct Guesses<'a>(pub(super) &'a [Invention]);
 
@@ -119,7 +112,7 @@ impl Guesses<'_> {
     /// The guess that a condition, a key or a count rests on. The stand-in for a resource counts as that resource's existence, which the
     /// stack takes for granted.
     fn choice(&self, inputs: &Inputs) -> Option<&Invention> {
-        self.among(&inputs.deciding).find(|invention| invention.ids.is_empty() && !is_environment(invention))
+        self.among(&inputs.deciding).find(|invention| invention.ids.is_empty() && !invention.is_environment())
     }
 
     fn amount(&self, inputs: &Inputs) -> Option<&Invention> {
@@ -210,19 +203,31 @@ pub(super) fn of_placeholder(placeholder: &Resource, state: &State) -> Vec<Doubt
     doubts
 }
 
-/// A setting such as a bucket's notification may have been accepted although AWS would refuse it, if its destination is a placeholder.
+/// A setting such as a bucket's notification can't be judged if its destination is a placeholder or is invented.
 pub(super) fn of_link_to_placeholder(setting: &Resource, state: &State) -> Vec<DoubtfulResource> {
     if !setting.exists() || setting.text("arn").is_some() {
         return Vec::new();
     }
     let mut named = Vec::new();
     collect_texts(&setting.attributes, &mut named);
-    let is_named = |other: &&Resource| other.text("arn").is_some_and(|arn| named.contains(&arn));
-    let Some(absent) = state.resources.iter().filter(|other| !other.exists()).find(is_named) else { return Vec::new() };
-    let respect = modifies(&setting.type_name).unwrap_or(Respect::Configuration);
-    targets(setting, state)
-        .map(|target| doubt(ids_of(target), Doubt::Incomplete, &absent.address, &[respect]))
-        .collect()
+    let respect = modifies(&setting.type_name);
+    let source = named.into_iter().filter(|text| text.starts_with("arn:")).find_map(|arn| {
+        match state.resources.iter().find(|other| other.text("arn") == Some(arn)) {
+            Some(own) => (!own.exists()).then_some(own.address.as_str()),
+            // The models of networks and permissions recognize an invented ARN themselves.
+            None => (respect.is_none() && is_placeholder(arn)).then_some(arn),
+        }
+    });
+    let Some(source) = source else { return Vec::new() };
+    let respects = [respect.unwrap_or(Respect::Configuration)];
+    targets(setting, state).map(|target| doubt(ids_of(target), Doubt::Incomplete, source, &respects)).collect()
+}
+
+/// The policies of CloudWatch Logs belong to the account. EventBridge's console adds one for all these groups, so most accounts have it.
+pub(super) fn of_account_policy(group: &Resource) -> Option<DoubtfulResource> {
+    let is_covered = group.type_name == "aws_cloudwatch_log_group" && group.text("name")?.starts_with("/aws/events/");
+    is_covered
+        .then(|| doubt(ids_of(group), Doubt::Incomplete, "the account's policies for logs", &[Respect::Permissions]))
 }
 
 /// The doubts about a policy that names another account than the assumed one, which may well be the stack's own.
@@ -287,6 +292,7 @@ mod tests {
             invention("var.settings.port", json!(8080), true),
             invention("var.range", json!(["10.0.0.0/16"]), true),
             invention("var.name", json!("app"), true),
+            invention("var.environment_name", json!("dev"), true),
             invention("var.token", json!("marked"), false),
             Invention { ids: vec!["subnet-1".to_owned()], ..invention("var.subnets", json!(["subnet-1"]), false) },
         ]
@@ -328,6 +334,7 @@ mod tests {
         for (address, argument, source, expected) in [
             ("aws_ecs_service.web", "desired_count", "var.settings", ""),
             ("aws_ecs_service.web", "name", "var.name", ""),
+            ("aws_ecs_service.web", "load_balancer", "?var.environment_name", ""),
             ("aws_ecs_service.web", "count", "?var.name", ""),
             ("aws_ecs_service.web", "load_balancer", "var.settings", "arn:service Guessed [Configuration, Network]"),
             ("aws_ecs_service.web", "load_balancer", "var.settings.portal", ""),
@@ -395,6 +402,27 @@ mod tests {
             "a Incomplete [Permissions]; role Incomplete [Permissions]"
         );
         assert_eq!([doubts("000000000000"), doubts("twelve-chars"), doubts("1111")], ["", "", ""]);
+    }
+
+    #[test]
+    fn a_setting_that_leads_to_a_placeholder_leaves_its_resource_incomplete() {
+        let note = Some(Note { blame: Blame::Gap, message: String::new(), exists: false });
+        let state = State::from(vec![
+            resource("aws_s3_bucket.a", json!({ "id": "files", "arn": "bucket" })),
+            Resource { note, ..resource("aws_lambda_function.a", json!({ "arn": "arn:function" })) },
+        ]);
+        let doubts = |destination: &str| {
+            let attributes = json!({ "bucket": "files", "lambda_function": [{ "lambda_function_arn": destination }] });
+            described(&of_link_to_placeholder(&resource("aws_s3_bucket_notification.a", attributes), &state))
+        };
+        assert_eq!(["arn:function", "arn:xf0ff11fe012345678"].map(doubts), ["bucket Incomplete [Configuration]"; 2]);
+        assert_eq!(doubts("arn:other"), "");
+    }
+
+    #[test]
+    fn the_account_may_let_rules_write_to_their_usual_log_groups() {
+        let group = |name| resource("aws_cloudwatch_log_group.a", json!({ "arn": "group", "name": name }));
+        assert_eq!(["/aws/events/a", "/app"].map(|name| of_account_policy(&group(name)).is_some()), [true, false]);
     }
 
     #[test]

@@ -54,6 +54,7 @@ impl Run<'_> {
                 facts.doubts.extend(doubts::of_assumed_account(resource, self.state, account));
             }
             facts.doubts.extend(doubts::of_link_to_placeholder(resource, self.state));
+            facts.doubts.extend(doubts::of_account_policy(resource));
             let Some(note) = &resource.note else { continue };
             facts.doubts.extend(doubts::of_placeholder(resource, self.state));
             if resource.type_name == SERVICE && !note.exists {
@@ -88,7 +89,10 @@ impl Run<'_> {
     pub(super) fn refusals(&self) -> Vec<String> {
         let blocks = self.prepared.configuration.blocks();
         let refusal = |resource: &Resource| {
-            let note = resource.note.as_ref().filter(|note| matches!(note.blame, Blame::Stack | Blame::Quota | Blame::Machine))?;
+            let note = resource
+                .note
+                .as_ref()
+                .filter(|note| matches!(note.blame, Blame::Stack | Blame::Quota | Blame::Machine))?;
             let block = blocks.iter().find(|block| block.address == resource.block);
             let FindingResource { file, line, .. } = self.named(&resource.address, &resource.type_name, block);
             (self.judge(note, block).0 != offline::Blame::Unknown)
@@ -115,9 +119,20 @@ impl Run<'_> {
         findings
     }
 
-    /// A refusal is the stack's mistake only if none of the resource's values is a guess.
+    /// A refusal is the stack's mistake only if none of the resource's values is a guess, or comes from a placeholder.
     fn judge(&self, note: &Note, block: Option<&Block>) -> (offline::Blame, String) {
         let guesses = block.map(|block| self.guesses.behind(block)).unwrap_or_default();
+        let is_needed = |other: &&Resource| {
+            block.is_some_and(|block| block.arguments.values().any(|inputs| inputs.resources.contains(&other.block)))
+        };
+        // What follows from a true refusal isn't a mistake of its own either.
+        let absent = self.state.resources.iter().filter(|other| !other.exists()).find(is_needed);
+        if let (Blame::Stack, Some(absent)) = (note.blame, absent) {
+            return (
+                offline::Blame::Unknown,
+                format!("{} This may be because {} is a placeholder", note.message, absent.address),
+            );
+        }
         let blame = match note.blame {
             Blame::Stack | Blame::Quota if !guesses.is_empty() => {
                 let message = format!("{} This may be due to the guess for {}", note.message, guesses.join(", "));

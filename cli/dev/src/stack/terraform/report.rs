@@ -55,7 +55,9 @@ enum Message {
     ApplyProgress {
         hook: Hook,
     },
-    #[serde(alias = "apply_errored")]
+    ApplyErrored {
+        hook: Hook,
+    },
     ApplyComplete {
         hook: Hook,
     },
@@ -127,6 +129,7 @@ pub(super) struct Report<'a> {
     errors: Vec<Diagnostic>,
     /// The plan has succeeded.
     is_applying: bool,
+    has_changed: bool,
     /// Present if the tool has failed.
     failure: Option<Ending>,
 }
@@ -134,7 +137,16 @@ pub(super) struct Report<'a> {
 impl<'a> Report<'a> {
     pub(super) fn new(root: &'a Root<'a>, workspace: &'a Workspace<'a>, prepared: &'a Prepared) -> Self {
         let progress = Progress::new(workspace.site.context.screen, "planning");
-        Self { root, workspace, prepared, progress, errors: Vec::new(), is_applying: false, failure: None }
+        Self {
+            root,
+            workspace,
+            prepared,
+            progress,
+            errors: Vec::new(),
+            is_applying: false,
+            has_changed: false,
+            failure: None,
+        }
     }
 
     pub(super) fn observe(&mut self, line: Option<&str>) {
@@ -151,6 +163,10 @@ impl<'a> Report<'a> {
                 EXPLANATION.call_once(|| self.workspace.site.context.screen.note(SLOW_NOTE));
             }
             Some(Ok(Message::ApplyComplete { hook })) if hook.action != "read" => {
+                self.has_changed = true;
+                self.progress.finish(&hook.resource.addr);
+            }
+            Some(Ok(Message::ApplyErrored { hook })) if hook.action != "read" => {
                 self.progress.finish(&hook.resource.addr)
             }
             Some(Ok(Message::Diagnostic { diagnostic })) => self.add(diagnostic),
@@ -180,6 +196,12 @@ impl<'a> Report<'a> {
         blocks.filter(|block| block.file == file && block.lines.contains(&range.start.line)).collect()
     }
 
+    /// Terraform gives up on a provider whose plan changes once the unknown values are known. Such an error has no place, and is gone in the
+    /// next run, because the resources behind those values exist by then.
+    pub(super) fn deserves_another_run(&self) -> bool {
+        self.has_changed && self.errors.iter().any(|error| error.range.is_none())
+    }
+
     fn file_of(&self, range: &Range) -> PathBuf {
         files::normalized(&self.workspace.root.join(&range.filename))
     }
@@ -188,9 +210,8 @@ impl<'a> Report<'a> {
     pub(super) fn prerequisites(&self) -> BTreeSet<String> {
         let counts = self.errors.iter().filter(|error| UNKNOWN_COUNTS.contains(&&*error.summary));
         let ranges = counts.filter_map(|error| error.range.as_ref());
-        ranges
-            .flat_map(|range| self.prepared.configuration.prerequisites(&self.file_of(range), range.start.line))
-            .collect()
+        let places: Vec<_> = ranges.map(|range| (self.file_of(range), range.start.line)).collect();
+        self.prepared.configuration.prerequisites(&places)
     }
 
     /// The errors that have a place, each place once.
