@@ -1,7 +1,6 @@
 //! Reads, plans and changes resources. A resource that fails through no fault of the stack becomes a placeholder: Terraform gets its
 //! planned state with invented attributes, and carries on.
 
-use std::collections::BTreeSet;
 use std::fs::{File, TryLockError};
 use std::io;
 use std::net::IpAddr;
@@ -9,7 +8,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use bytes::Bytes;
-use drydock_surroundings::{DOMAIN, Kind, is_placeholder};
+use drydock_surroundings::{DOMAIN, is_placeholder};
 use prost::Message as _;
 use rmpv::Value;
 
@@ -56,17 +55,6 @@ async fn await_build(lock: &Path) -> io::Result<()> {
             result => return Ok(result?),
         }
     }
-}
-
-/// A service without its blocks for some target groups.
-fn without_groups(service: &Value, groups: &BTreeSet<String>) -> Value {
-    let mut service = service.clone();
-    for (_, blocks) in fields_mut(&mut service).filter(|(name, _)| *name == "load_balancer") {
-        if let Value::Array(blocks) = blocks {
-            blocks.retain(|block| text(block, "target_group_arn").is_none_or(|arn| !groups.contains(arn)));
-        }
-    }
-    service
 }
 
 /// The arguments whose whole values are invented texts.
@@ -216,43 +204,10 @@ impl Instance {
             return Ok(response);
         }
         let note = Note { blame, message, exists };
+        if let Some(response) = self.bare_service(request.clone(), &planned, &note).await? {
+            return Ok(response);
+        }
         self.placeholder(&request.type_name, planned, &state, &note).await
-    }
-
-    /// ECS refuses a target group that no listener uses. If that listener is a placeholder, the service runs without the group.
-    async fn without_unlinked_groups(
-        &self,
-        mut request: ApplyRequest,
-        planned: &Value,
-    ) -> io::Result<Option<ApplyResponse>> {
-        let unlinked = self.proxy.stack.lock().await.unlinked_groups.clone();
-        let whole = decode(Some(&request.planned))?;
-        let reduced = without_groups(&whole, &unlinked);
-        if request.type_name != "aws_ecs_service" || reduced == whole {
-            return Ok(None);
-        }
-        request.planned = encode(&reduced)?;
-        request.config = encode(&without_groups(&decode(Some(&request.config))?, &unlinked))?;
-        let (response, _) = self.attempt(&request).await?;
-        if errors_in(&response.diagnostics).is_some() {
-            return Ok(None);
-        }
-        let state = decode(response.state.as_ref())?;
-        self.remember(&state).await;
-        let message = "It runs without a target group whose listener is a placeholder".to_owned();
-        let note = Note { blame: Blame::Unknown, message, exists: true };
-        self.placeholder(&request.type_name, planned.clone(), &state, &note).await.map(Some)
-    }
-
-    async fn note_absence(&self, type_name: &str, placeholder: &Value) {
-        if type_name.ends_with("_listener") || type_name.ends_with("_listener_rule") {
-            let groups =
-                texts(placeholder).into_iter().filter(|text| Kind::of_literal(text) == Some(Kind::TargetGroup));
-            self.proxy.stack.lock().await.unlinked_groups.extend(groups.map(str::to_owned));
-        } else if type_name == "aws_ecs_task_definition" {
-            let names = ["arn", "family"].into_iter().filter_map(|name| text(placeholder, name));
-            self.proxy.stack.lock().await.absent_definitions.extend(names.map(str::to_owned));
-        }
     }
 
     /// The id and the ARN of the stand-in that has the name and the kind of a new resource.
@@ -291,7 +246,7 @@ impl Instance {
     }
 
     /// The response for a resource that has its planned state. `partial` has the attributes that the provider did get.
-    async fn placeholder(
+    pub(crate) async fn placeholder(
         &self,
         type_name: &str,
         planned: Value,
@@ -320,7 +275,7 @@ impl Instance {
         })
     }
 
-    async fn remember(&self, state: &Value) {
+    pub(crate) async fn remember(&self, state: &Value) {
         let ids = ["id", "arn"].into_iter().filter_map(|name| text(state, name));
         self.proxy.stack.lock().await.own.extend(ids.map(str::to_owned));
     }

@@ -15,6 +15,7 @@ mod refusals;
 mod relay;
 mod schema;
 mod server;
+mod services;
 mod values;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use drydock_proto::control::{Doubt, DoubtfulResource, Respect};
-use drydock_surroundings::{Invention, is_placeholder};
+use drydock_surroundings::Invention;
 use drydock_terraform::{Block, Inputs};
 use serde_json::Value;
 
@@ -193,8 +193,11 @@ pub(super) fn ids_of(resource: &Resource) -> Vec<String> {
 /// The doubts that follow from a resource that is a placeholder, or was created only in part.
 pub(super) fn of_placeholder(placeholder: &Resource, state: &State) -> Vec<DoubtfulResource> {
     let source = &placeholder.address;
+    // A service that was created in part has its task definition, and so its roles.
+    let own: &[Respect] =
+        if placeholder.type_name == SERVICE { &[Respect::Configuration, Respect::Network] } else { &[] };
     let mut doubts =
-        Vec::from_iter(placeholder.exists().then(|| doubt(ids_of(placeholder), Doubt::Incomplete, source, &[])));
+        Vec::from_iter(placeholder.exists().then(|| doubt(ids_of(placeholder), Doubt::Incomplete, source, own)));
     if let Some(respect) = modifies(&placeholder.type_name) {
         doubts.extend(
             targets(placeholder, state).map(|target| doubt(ids_of(target), Doubt::Incomplete, source, &[respect])),
@@ -203,7 +206,7 @@ pub(super) fn of_placeholder(placeholder: &Resource, state: &State) -> Vec<Doubt
     doubts
 }
 
-/// A setting such as a bucket's notification can't be judged if its destination is a placeholder or is invented.
+/// A setting such as a bucket's notification can't be judged if its destination is a placeholder or is outside the stack.
 pub(super) fn of_link_to_placeholder(setting: &Resource, state: &State) -> Vec<DoubtfulResource> {
     if !setting.exists() || setting.text("arn").is_some() {
         return Vec::new();
@@ -214,8 +217,8 @@ pub(super) fn of_link_to_placeholder(setting: &Resource, state: &State) -> Vec<D
     let source = named.into_iter().filter(|text| text.starts_with("arn:")).find_map(|arn| {
         match state.resources.iter().find(|other| other.text("arn") == Some(arn)) {
             Some(own) => (!own.exists()).then_some(own.address.as_str()),
-            // The models of networks and permissions recognize an invented ARN themselves.
-            None => (respect.is_none() && is_placeholder(arn)).then_some(arn),
+            // The models of networks and permissions know themselves what lies outside the stack.
+            None => respect.is_none().then_some(arn),
         }
     });
     let Some(source) = source else { return Vec::new() };
@@ -415,8 +418,8 @@ mod tests {
             let attributes = json!({ "bucket": "files", "lambda_function": [{ "lambda_function_arn": destination }] });
             described(&of_link_to_placeholder(&resource("aws_s3_bucket_notification.a", attributes), &state))
         };
-        assert_eq!(["arn:function", "arn:xf0ff11fe012345678"].map(doubts), ["bucket Incomplete [Configuration]"; 2]);
-        assert_eq!(doubts("arn:other"), "");
+        assert_eq!(["arn:function", "arn:outside"].map(doubts), ["bucket Incomplete [Configuration]"; 2]);
+        assert_eq!(doubts("other"), "");
     }
 
     #[test]
