@@ -69,6 +69,54 @@ resource "aws_ecs_task_definition" "job" {
   container_definitions    = jsonencode([{ name = "job", image = var.image }])
 }
 "#;
+/// None of this works in an empty account: a pipeline registers the task definition, a file that isn't committed sets the name, and the
+/// parameter expects a tag.
+const GROWN: &str = r#"
+variable "bucket" { default = "" }
+data "aws_iam_roles" "admins" { name_regex = "Admin.*" }
+data "aws_subnets" "all" {}
+resource "aws_ssm_parameter" "admin" {
+  name  = "/admin"
+  type  = "String"
+  value = "${one(data.aws_iam_roles.admins.arns)} ${data.aws_subnets.all.ids[20]} ${regex("^.+$", var.bucket)}"
+}
+resource "aws_ecs_service" "web" {
+  name            = "web"
+  cluster         = "shared"
+  task_definition = "web:17"
+  launch_type     = "FARGATE"
+  desired_count   = 1
+  network_configuration { subnets = data.aws_subnets.all.ids }
+}
+"#;
+/// The provider itself refuses the first mistake, and ECS the second. Neither may hide the third.
+const THREE_MISTAKES: &str = r#"
+resource "aws_cloudwatch_log_group" "web" {
+  name              = "web"
+  retention_in_days = 10
+}
+resource "aws_ecs_service" "web" {
+  name             = "web"
+  task_definition  = aws_ecs_task_definition.web.arn
+  platform_version = "1.5.0"
+  launch_type      = "FARGATE"
+  network_configuration { subnets = ["subnet-0123456789abcdef0"] }
+}
+resource "aws_iam_role" "web" {
+  assume_role_policy = jsonencode({
+    Statement = [{ Effect = "Allow", Action = "sts:AssumeRole", Principal = { Service = "ec2.amazonaws.com" } }]
+  })
+}
+resource "aws_ecs_task_definition" "web" {
+  family                   = "web"
+  network_mode             = "awsvpc"
+  requires_compatibilities = ["FARGATE"]
+  cpu                      = 256
+  memory                   = 512
+  task_role_arn            = aws_iam_role.web.arn
+  container_definitions    = jsonencode([{ name = "web", image = "nginx" }])
+}
+"#;
 /// The provider waits 25 seconds for a queue and a minute for a load balancer, unless it skips its delays.
 const SLOW_RESOURCES: &str = r#"
 data "aws_subnets" "all" {}
@@ -146,6 +194,44 @@ async fn a_check_of_a_folder_names_the_line_of_a_refused_resource_and_leaves_not
     let count = |folder: &Path| fs::read_dir(folder).map(Iterator::count);
     let counts = [count(temporary.path())?, count(&project.home)?, count(&project.folder.join("infra"))?];
     assert_eq!(counts, [0, 1, 2]);
+    cluster.finish().await
+}
+
+#[tokio::test]
+#[ignore = "full; needs terraform"]
+async fn a_stack_that_has_grown_in_its_account_is_repaired_and_a_refusal_is_tried_again() -> Result<()> {
+    let cluster = cluster().await?;
+    let project = Project::new(cluster.folder(), &provider_mirror()?, GROWN)?;
+    fs::write(project.folder.join("drydock.yaml"), "terraform: infra\n")?;
+    let mistake = MISTAKE.replace("var.image", "\"job\"");
+    fs::write(project.folder.join("infra/job.tf"), &mistake)?;
+    let errors = project.run(cluster.client(&["dev", "--once"]), 1)?.stderr;
+    assert!(errors.contains("infra/job.tf:2: aws_ecs_task_definition.job: No Fargate configuration"), "{errors}");
+
+    fs::write(project.folder.join("infra/job.tf"), mistake.replace("8192", "512"))?;
+    let output = project.run(cluster.client(&["dev", "--once", "--wide"]), 0)?.stdout;
+    for name in ["var.bucket", "data.aws_iam_roles.admins.arns", "aws_ssm_parameter.admin:8:", "task_definition.web:17"]
+    {
+        assert!(output.contains(name), "{name}: {output}");
+    }
+    assert!(!output.contains("placeholder"), "{output}");
+    let plan = project.run(cluster.client(&["dev", "--plan"]), 0)?.stdout;
+    assert!(plan.contains("No changes."), "{plan}");
+    project.run(cluster.client(&["dev", "--destroy"]), 0)?;
+    cluster.finish().await
+}
+
+#[tokio::test]
+#[ignore = "full; needs terraform"]
+async fn a_check_of_a_folder_names_each_of_several_mistakes() -> Result<()> {
+    let cluster = cluster().await?;
+    let project = Project::new(cluster.folder(), &provider_mirror()?, THREE_MISTAKES)?;
+    let report = project.run(cluster.client(&["check", "."]), 4)?.stdout;
+    let failures: Vec<&str> = report.lines().filter(|line| line.starts_with("WOULD FAIL")).collect();
+    assert_eq!(failures.len(), 3, "{report}");
+    for line in [4, 6, 13] {
+        assert!(failures.iter().any(|failure| failure.ends_with(&format!("(infra/main.tf:{line})"))), "{report}");
+    }
     cluster.finish().await
 }
 
