@@ -14,6 +14,8 @@ use drydock_proto::control::{
 };
 use tokio::sync::Mutex;
 
+use super::stack::BUILD_LOCK;
+
 pub(super) struct Record {
     client: Client,
     /// The lock keeps writes in order.
@@ -130,9 +132,21 @@ impl Record {
         self.client.ask(Kind::Idempotent, request).await.map(drop)
     }
 
-    /// Keeps services from being created, until the file is dropped.
+    /// Keeps services from being created, until the file is dropped and [`Self::note_build`] has been called.
     pub(super) fn lock_build(&self) -> Result<File, Failure> {
-        lock(&self.state_folder.join(super::stack::BUILD_LOCK), "another `drydock dev` is building this project")
+        let path = self.state_folder.join(BUILD_LOCK);
+        let file = lock(&path, "another `drydock dev` is building this project")?;
+        std::fs::write(&path, "unfinished").map_err(Failure::system(format!("can't write {}", path.display())))?;
+        Ok(file)
+    }
+
+    /// Says that the images exist.
+    pub(super) fn note_build(&self) -> Result<(), Failure> {
+        let path = self.state_folder.join(BUILD_LOCK);
+        if !path.exists() {
+            return Ok(());
+        }
+        std::fs::write(&path, "").map_err(Failure::system(format!("can't write {}", path.display())))
     }
 
     /// Gives up the claim to unknown families after a deployment has failed or was interrupted.

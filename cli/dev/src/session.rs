@@ -135,7 +135,8 @@ impl Session {
         let starts_with_terraform =
             self.plan().parts.first().is_some_and(|part| matches!(part.stack, Stack::Terraform(_)));
         if self.record.was_stored || self.docker.is_none() || !starts_with_terraform {
-            return builder.start().await.map(|()| None);
+            builder.start().await?;
+            return self.record.note_build().map(|()| None);
         }
         // The stack's webhooks must be held before they exist.
         outside::enforce(self).await?;

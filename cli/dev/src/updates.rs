@@ -137,7 +137,7 @@ impl<'a> Builder<'a> {
     /// Does the work of [`Self::start`] if the deployment has begun without it, and then lets the deployment create its services.
     pub(super) async fn start_late(&mut self, build_lock: Option<std::fs::File>) -> Result<(), Failure> {
         match build_lock {
-            Some(_lock) => self.start().await,
+            Some(_lock) => self.start().await.and_then(|()| self.session.record.note_build()),
             None => Ok(()),
         }
     }

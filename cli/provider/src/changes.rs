@@ -46,13 +46,13 @@ const IDS_THAT_ARE_NAMES: [&str; 4] =
 const STARTERS: [&str; 3] = ["aws_ecs_express_gateway_service", "aws_ecs_service", "aws_ecs_task_set"];
 const BUILD_POLL: Duration = Duration::from_millis(100);
 
-/// The lock ends with the build or with its process, and Terraform's run has a time limit.
-async fn await_build(lock: &Path) -> io::Result<()> {
+/// Returns whether the images were built. The lock ends with the build or with its process, and Terraform's run has a time limit.
+async fn await_build(lock: &Path) -> io::Result<bool> {
     let file = File::options().create(true).append(true).open(lock)?;
     loop {
         match file.try_lock_shared() {
             Err(TryLockError::WouldBlock) => tokio::time::sleep(BUILD_POLL).await,
-            result => return Ok(result?),
+            result => return result.map_err(io::Error::from).and_then(|()| Ok(file.metadata()?.len() == 0)),
         }
     }
 }
@@ -141,8 +141,11 @@ impl Instance {
             }
             request.private.clear();
         }
-        if STARTERS.contains(&&*request.type_name) {
-            await_build(&self.proxy.settings.build_lock).await?;
+        let is_starter = STARTERS.contains(&&*request.type_name) && !planned.is_nil();
+        if is_starter && !await_build(&self.proxy.settings.build_lock).await? {
+            // Its tasks would pull the image that the stack names.
+            let diagnostics = vec![Diagnostic::error("The project's images weren't built".to_owned())];
+            return Ok(ApplyResponse { state: Some(request.prior), diagnostics, ..ApplyResponse::default() });
         }
         if let Err(failure) = self.supply_references(&request.type_name, &planned).await {
             let diagnostics = vec![Diagnostic::error(format!("Drydock can't create a stand-in: {failure}"))];

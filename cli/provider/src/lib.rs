@@ -67,7 +67,7 @@ pub struct Settings {
     pub is_check: bool,
     /// The last run has failed, so the placeholders that may be due to a mistake get another try.
     pub retries_placeholders: bool,
-    /// No service is created while this file is locked, because its image is still being built.
+    /// No service is created while this file is locked, because its image is still being built, or if the file isn't empty afterwards.
     pub build_lock: PathBuf,
 }
 

@@ -126,9 +126,11 @@ impl Instance {
             }
         }
         if let Some(asked) = text(planned, "task_definition").filter(|_| type_name == "aws_ecs_service") {
+            let family = asked.rsplit('/').next().and_then(|name| name.split(':').next()).unwrap_or(asked);
+            let has_come = self.await_coming(|name, other| name == family && other == "aws_ecs_task_definition").await;
             // A stand-in lets a check examine the service, but must not run in place of the stack's own containers.
-            let is_own = |own: &String| asked == own || asked.split(':').next() == Some(own);
-            if !proxy.settings.is_check && proxy.stack.lock().await.absent_definitions.iter().any(is_own) {
+            let is_absent = proxy.stack.lock().await.absent_definitions.iter().any(|own| own == asked || own == family);
+            if !has_come || (is_absent && !proxy.settings.is_check) {
                 return Ok(());
             }
             let (region, expected) = (self.region_of(planned), expected_by(planned));

@@ -70,7 +70,7 @@ impl Instance {
 
     /// Waits for the coming resources that `is_awaited` selects by name and type. Returns false if Terraform has nothing left to start,
     /// because those may in turn be waiting for the caller.
-    async fn await_coming(&self, is_awaited: impl Fn(&str, &str) -> bool) -> bool {
+    pub(crate) async fn await_coming(&self, is_awaited: impl Fn(&str, &str) -> bool) -> bool {
         let mut busy = self.proxy.busy.subscribe();
         while self.proxy.stack.lock().await.coming.iter().any(|(name, type_name)| is_awaited(name, type_name)) {
             let is_quiet = tokio::time::timeout(IDLE_MIN, busy.changed()).await.is_err();

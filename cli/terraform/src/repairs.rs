@@ -11,8 +11,8 @@ use serde_json::Value;
 use crate::configuration::Configuration;
 use crate::edits::File;
 use crate::facts::{Inputs, Known};
-use crate::graph::{Position, Vertex};
-use crate::syntax::{Expr, Form, Node, Span};
+use crate::graph::{Graph, Position, Vertex};
+use crate::syntax::{Expr, Form, Node, Span, Step};
 use crate::uses::Uses;
 
 /// These lookups give the same results as in the real account.
@@ -125,10 +125,25 @@ impl Place<'_> {
         }
         let mut first = vec![(*innermost, if is_about_value { Method::CatchNull } else { Method::Catch })];
         // Terraform blames an argument for the failure of its function.
-        let call = outer.last().filter(|parent| is_about_value && matches!(parent.form, Form::Call(..)));
-        first.extend(call.map(|call| (*call, Method::Catch)));
         let ancestors = outer.iter().rev().filter(|expr| !(is_document && expr.span == whole.span));
+        let call = ancestors.clone().next().filter(|parent| is_about_value && matches!(parent.form, Form::Call(..)));
+        first.extend(call.map(|call| (*call, Method::Catch)));
         [first].into_iter().chain(ancestors.map(|expr| vec![(*expr, Method::Catch)])).chain(replacement).collect()
+    }
+
+    /// Whether the error is about what the author has written out, whichever values it is given: the keys of an object, or the name of an
+    /// attribute that the provider's schema lacks.
+    fn is_about_spelling(&self, graph: &Graph) -> bool {
+        let Some(innermost) = self.chain.last() else { return false };
+        if covers(&self.span, &innermost.span) {
+            return self.chain.len() > 1 && matches!(innermost.form, Form::Object(_));
+        }
+        let Some(reference) = innermost.reference() else { return false };
+        let block = graph.find(self.vertex.instance, &reference.address).map(|index| &graph.vertices[index]);
+        let has_schema = |block: &Vertex| matches!(block.kind(), "resource" | "data") && !graph.is_replaced(block);
+        let first_field =
+            reference.rest.iter().find_map(|step| if let Step::Field(_, end) = step { Some(*end) } else { None });
+        block.is_some_and(has_schema) && first_field == Some(self.span.end)
     }
 
     fn position(&self, expr: &Expr) -> Position {
@@ -236,6 +251,9 @@ impl Configuration {
         let positions = places.iter().flat_map(|place| place.chain.iter().map(|expr| place.position(expr)));
         let probes = Uses::probing(&self.graph, &self.facts, &self.values, positions).probes;
         let place = places.first()?;
+        if place.is_about_spelling(&self.graph) {
+            return Some(Diagnosis { is_mistake: true, repairs: Vec::new() });
+        }
         let is_new = |(expr, method): &(&Expr, Method)| {
             let mend = self.graph.mends.get(&place.position(expr));
             let is_heredoc = place.file.source(expr.span.clone()).starts_with("<<");

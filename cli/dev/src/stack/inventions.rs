@@ -11,6 +11,8 @@ use drydock_words::short::times;
 
 use super::Site;
 
+/// The type of a finding's resource if only an expression in it was replaced.
+pub(crate) const REPAIRED: &str = "Block";
 /// Further names are only counted, unless the output is wide.
 const NAMES_SHOWN: usize = 6;
 
@@ -74,6 +76,7 @@ fn lines(inventions: &[Invention], facts: &ProjectFacts, is_wide: bool) -> Vec<S
     }
     let unchecked = facts.findings.iter().filter(|finding| finding.verdict() == Verdict::NotChecked);
     let resources = unchecked.flat_map(|finding| finding.resource.iter().chain(&finding.affected));
+    let resources = resources.filter(|resource| resource.resource_type != REPAIRED);
     let addresses = Vec::from_iter(resources.map(|resource| resource.logical_id.as_str()).collect::<BTreeSet<_>>());
     if !addresses.is_empty() {
         lines.push(format!("Deployed {}: {}.", counted(addresses.len(), "placeholder"), listed(&addresses, is_wide)));

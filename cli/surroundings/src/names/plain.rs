@@ -140,6 +140,7 @@ pub(super) const ROWS: &[Row] = &[
     row("architecture arch", Text("X86_64")),
     row("operatingsystemfamily", Text("LINUX")),
     row("logdriver", Text("awslogs")),
+    near("django python flask celery", "loglevel", Text("INFO")),
     row("loglevel", Text("info")),
     row("tagmutability", Text("MUTABLE")),
     row("propagatetag", Text("SERVICE")),

@@ -96,6 +96,7 @@ fn authors_names_ask_for_plain_values() {
         ("redis://{domain}:6379", "REDIS_URL"),
         ("{mark}@stand-in.test", "notification_email"),
         ("{mark}", "container_image, image_tag, zitadel_client_id, image_uri"),
+        ("INFO", "django_log_level"),
         ("{password}", "master_password, DBPassword"),
         ("{mark}{digits}", "ukhsa_client_secret, token_dev, SECRET_KEY_BASE, datadog_api_key"),
         ("app", "db_name, master_username, DBUser"),

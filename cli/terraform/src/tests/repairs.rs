@@ -105,6 +105,21 @@ fn an_error_is_a_mistake_unless_the_real_account_could_give_another_value() {
 }
 
 #[test]
+fn a_misspelt_attribute_or_key_is_a_mistake_whatever_the_values_are() {
+    for (value, part, is_spelling) in [
+        ("data.aws_vpc.main.cidr", ".cidr", true),
+        ("aws_eip.counted[0].address", ".address", true),
+        (r#"templatefile("a", { image = var.guess })"#, "{ image = var.guess }", true),
+        ("data.aws_vpc.main.tags.Team", ".Team", false),
+        ("aws_eip.counted[7].id", "[7]", false),
+        ("var.guess.field", ".field", false),
+    ] {
+        let diagnosis = diagnose(&root(&stack(&format!("name = {value}"))), part, false).unwrap();
+        assert_eq!([diagnosis.is_mistake, diagnosis.repairs.is_empty()], [is_spelling; 2], "{value}");
+    }
+}
+
+#[test]
 fn an_empty_default_is_invented_unless_it_only_decides() {
     let text = stack("name = var.blank");
     let repairs = diagnose(&root(&text), "var.blank", false).unwrap().repairs;

@@ -14,6 +14,7 @@ use super::doubts::{self, Guesses, ids_of};
 use super::report::Problem;
 use super::state::{Resource, SERVICE, State};
 use super::workspace::Prepared;
+use crate::stack::inventions::REPAIRED;
 
 /// One run of Terraform.
 pub(super) struct Run<'a> {
@@ -81,6 +82,9 @@ impl Run<'_> {
         if named.file.is_empty() || !is_downloaded(&problem.file) {
             (named.file, named.line) = ((self.shown)(&problem.file), u32::try_from(problem.line).unwrap_or(0));
         }
+        if !problem.is_mistake {
+            REPAIRED.clone_into(&mut named.resource_type);
+        }
         let blame = if problem.is_mistake { offline::Blame::Template } else { offline::Blame::Unknown };
         refusal_findings(named, blame, &problem.message)
     }
@@ -99,6 +103,17 @@ impl Run<'_> {
                 .then(|| format!("  {file}:{line}: {}: {}", resource.address, note.message))
         };
         self.state.resources.iter().filter_map(refusal).collect()
+    }
+
+    /// The provider may have found a mistake, or may have missed something in Drydock's responses. Only the user can tell.
+    pub(super) fn warnings(&self) -> impl Iterator<Item = String> {
+        self.state.resources.iter().filter_map(|resource| {
+            let note = resource.note.as_ref().filter(|note| note.blame == Blame::Provider)?;
+            Some(format!(
+                "warning: the AWS provider has failed at {}, and may do so on AWS too: {}",
+                resource.address, note.message
+            ))
+        })
     }
 
     /// One finding for all resources of each provider that was replaced. A data source changes nothing, and its values are listed as

@@ -25,6 +25,7 @@ use drydock_project::plan::Terraform;
 use drydock_proto::control::ProjectFacts;
 use drydock_proto::ecs::{DescribeTaskDefinitionRequest, LaunchType, Service, UpdateServiceRequest};
 use drydock_surroundings::Invention;
+use drydock_words::findings::printable;
 use report::Report;
 use state::{SERVICE, State, TASK_DEFINITION};
 use workspace::{Prepared, Workspace};
@@ -141,6 +142,7 @@ pub(super) async fn deploy(stack: &Terraform, site: &Site) -> Result<Deployed, F
         let facts = run.facts();
         files::write_json(&facts_file, &facts)?;
         facts::add(&mut site.facts.borrow_mut(), facts);
+        run.warnings().for_each(|warning| site.context.screen.note(&printable(&warning)));
         let refusals = run.refusals();
         outcome.is_complete?;
         if !site.is_check {

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::sync::Once;
 
 use drydock_client::failure::Failure;
-use drydock_terraform::{Block, Fault, Repair};
+use drydock_terraform::{Block, Diagnosis, Fault, Repair};
 use serde::Deserialize;
 
 use super::Root;
@@ -32,6 +32,14 @@ const SLOW_NOTE: &str =
     "  Before version 6, the AWS provider waits a minute or more for a new load balancer or database.";
 /// Terraform's errors have no codes, but these titles stand for one kind each.
 const UNKNOWN_COUNTS: [&str; 2] = ["Invalid count argument", "Invalid for_each argument"];
+/// These errors occur whichever values an expression is given.
+const MISSPELLINGS: [&str; 5] = [
+    "Call to unknown function",
+    "Invalid reference",
+    "Not enough function arguments",
+    "Reference to undeclared",
+    "Too many function arguments",
+];
 /// A part of an error, and the advice for it.
 const ADVICE: [(&str, &str); 3] = [
     (
@@ -214,6 +222,18 @@ impl<'a> Report<'a> {
         self.prepared.configuration.prerequisites(&places)
     }
 
+    fn diagnose(&self, error: &Diagnostic, fault: &Fault, guesses: &Guesses<'_>) -> Diagnosis {
+        let is_misspelt = MISSPELLINGS.iter().any(|title| error.summary.starts_with(title));
+        let of_expression = || self.prepared.configuration.diagnose(fault, &|source| guesses.has(source));
+        let diagnosis = (!is_misspelt).then(of_expression).flatten().unwrap_or_else(|| {
+            let blocks = self.blocks_of(error);
+            let is_certain = !blocks.is_empty() && blocks.iter().all(|block| guesses.behind(block).is_empty());
+            Diagnosis { is_mistake: is_misspelt || (is_certain && !self.is_applying), repairs: Vec::new() }
+        });
+        // The stack's own version may accept it. Such an error is shown as it is, without a repair or a verdict.
+        if diagnosis.is_mistake && self.prepared.has_other_version { Diagnosis::default() } else { diagnosis }
+    }
+
     /// The errors that have a place, each place once.
     pub(super) fn problems(&self, guesses: &Guesses<'_>) -> Result<Vec<Problem>, Failure> {
         let configuration = &self.prepared.configuration;
@@ -227,25 +247,15 @@ impl<'a> Report<'a> {
             }
             let edited = drydock_commands::stack::source::read(&file)?;
             let fault = Fault { file: file.clone(), edited, bytes, is_late: self.is_applying };
-            let diagnosis = configuration.diagnose(&fault, &|source| guesses.has(source));
-            let is_mistake = match &diagnosis {
-                Some(diagnosis) => diagnosis.is_mistake,
-                // The error is about a whole block.
-                None => {
-                    let blocks = self.blocks_of(error);
-                    !self.is_applying
-                        && !blocks.is_empty()
-                        && blocks.iter().all(|block| guesses.behind(block).is_empty())
-                }
-            };
+            let Diagnosis { is_mistake, repairs } = self.diagnose(error, &fault, guesses);
             let detail = error.detail.split_whitespace().collect::<Vec<_>>().join(" ");
             let detail = detail.split_inclusive(". ").next().unwrap_or_default().trim_end_matches(['.', ' ']);
             let summary = error.summary.trim_end_matches('.');
             problems.push(Problem {
                 place: format!("{}:{line}", self.root.shown(self.workspace, &range.filename)),
                 message: if detail.is_empty() { format!("{summary}.") } else { format!("{summary}: {detail}.") },
-                is_mistake: is_mistake && !self.prepared.has_other_version,
-                repairs: diagnosis.map(|diagnosis| diagnosis.repairs).unwrap_or_default(),
+                is_mistake,
+                repairs,
                 file,
                 line,
                 address,
