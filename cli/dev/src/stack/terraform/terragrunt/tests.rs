@@ -104,11 +104,13 @@ inputs = {
     let sources = [
         "dependency.alb.outputs.listeners",
         "dependency.vpc.outputs.private",
+        "env.COLOUR",
         "env.DOMAINS",
         "env.SIZE",
         "run_cmd.settings",
     ];
     assert_eq!(needs.keys().collect::<Vec<_>>(), sources);
+    assert!(matches!(&needs["env.COLOUR"].shape, Shape::OneOf(default) if default.len() == 1));
     let subnets = &needs[sources[1]];
     assert_eq!(subnets.names, ["private", "subnets", "vpc_private"]);
     assert!(matches!(&subnets.shape, Shape::List { item, .. } if item.shape == Shape::Text));
