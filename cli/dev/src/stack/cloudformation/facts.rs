@@ -123,7 +123,7 @@ impl<'a> Resting<'a> {
 }
 
 fn reasons(guess: Option<String>, respects: &[Respect]) -> Reasons {
-    guess.iter().flat_map(|name| respects.iter().map(|respect| (name.clone(), *respect))).collect()
+    guess.into_iter().flat_map(|name| respects.iter().map(move |respect| (name.clone(), *respect))).collect()
 }
 
 /// Visits the outermost functions, and those in the branches of `Fn::If`, each with the names of the properties that lead to it.
