@@ -74,7 +74,7 @@ pub struct Diagnosis {
 }
 
 /// The offsets in the original file between which an offset of its edited text lies. Edits move no line.
-fn original_offsets(file: &File, edited: &str, offset: usize) -> Option<Span> {
+pub(crate) fn original_offsets(file: &File, edited: &str, offset: usize) -> Option<Span> {
     let before = edited.get(..offset)?;
     let (number, column) = (before.matches('\n').count(), offset - before.rfind('\n').map_or(0, |end| end + 1));
     let start = file.base + file.text.split('\n').take(number).map(|line| line.len() + 1).sum::<usize>();

@@ -7,6 +7,8 @@ use drydock_surroundings::Shape;
 use serde_json::json;
 
 use super::{copy, root, setting};
+use crate::edits::File;
+use crate::repairs::original_offsets;
 use crate::{Configuration, Diagnosis, Fault, Repair};
 
 const FILE: &str = "/mirror/main.tf";
@@ -73,6 +75,13 @@ fn an_error_is_found_on_a_line_that_was_edited() {
     assert!(
         mended(r#"name = "${terraform.workspace}-${var.guess.b}""#, &[".b"])[0].ends_with("${try(var.guess.b, NEW)}\"")
     );
+}
+
+#[test]
+fn an_offset_is_exact_before_and_after_an_edit_and_covers_the_edit_inside_it() {
+    let file = File::new("main.tf".to_owned(), "a\nbb(old)cc".to_owned(), 100);
+    let offsets = [3, 7, 12].map(|offset| original_offsets(&file, "a\nbb(newest)cc", offset));
+    assert_eq!(offsets, [Some(103..103), Some(105..108), Some(109..109)]);
 }
 
 #[test]
