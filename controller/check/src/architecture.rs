@@ -6,11 +6,12 @@ use drydock_model::fargate::ANY_ARCHITECTURE;
 use drydock_model::status::InstanceStatus;
 use drydock_proto::ecs::{CpuArchitecture, LaunchType};
 
-use crate::{Account, Report, Rule, Unreadable};
+use crate::{Account, Consequence, Report, Rule, Unreadable};
 
 const OTHER_ARCHITECTURE: Rule = Rule {
     name: "other-architecture",
     meaning: "A task asks for a processor architecture that no host has, so it runs on another one here.",
+    consequence: Consequence::Unspecified,
     aws_errors: &[],
 };
 

@@ -5,11 +5,12 @@ use std::collections::BTreeMap;
 use drydock_databases::{Database, databases};
 use drydock_proto::ecs::ContainerDefinition;
 
-use crate::{Account, Draft, FindingResource, Report, Rule, Unreadable, Verdict, Workload};
+use crate::{Account, Consequence, Draft, FindingResource, Report, Rule, Unreadable, Verdict, Workload};
 
 const WITHOUT_TLS: Rule = Rule {
     name: "database-without-tls",
     meaning: "A client doesn't use TLS for a database that requires it on RDS.",
+    consequence: Consequence::BrokenFeature,
     aws_errors: &["no pg_hba.conf entry for host", "no encryption"],
 };
 

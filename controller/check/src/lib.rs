@@ -30,7 +30,7 @@ mod workload;
 pub use account::{Account, Unreadable};
 pub use coverage::coverage;
 pub use drydock_cloudformation::placeholder::is_placeholder;
-pub use drydock_proto::control::{Finding, FindingResource, Verdict};
+pub use drydock_proto::control::{Consequence, Finding, FindingResource, Verdict};
 pub use locate::locate;
 pub use report::{Draft, Report, Rule, describe, is_failure};
 pub use respects::of_property as respects_of_property;
@@ -56,8 +56,12 @@ const SUBJECTS: &[Subject] = &[
     Subject { name: "stored-only settings", rules: stored::RULES, examine: stored::examine },
 ];
 
-const UNREADABLE: Rule =
-    Rule { name: "unreadable-resources", meaning: "Drydock couldn't read some of its own resources.", aws_errors: &[] };
+const UNREADABLE: Rule = Rule {
+    name: "unreadable-resources",
+    meaning: "Drydock couldn't read some of its own resources.",
+    consequence: Consequence::Unspecified,
+    aws_errors: &[],
+};
 
 /// Every kind of finding.
 pub fn rules() -> impl Iterator<Item = &'static Rule> {

@@ -6,11 +6,12 @@ use drydock_model::status::InstanceStatus;
 use drydock_proto::ecs::{LaunchType, UlimitName};
 use drydock_state::row::InstanceRow;
 
-use crate::{Account, Report, Rule, Starter, Unreadable, Workload};
+use crate::{Account, Consequence, Report, Rule, Starter, Unreadable, Workload};
 
 const MACHINE_DIFFERS: Rule = Rule {
     name: "machine-differs",
     meaning: "Tasks ask for more CPU, memory or open files than this machine has, or for Windows.",
+    consequence: Consequence::Unspecified,
     aws_errors: &[],
 };
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use drydock_kit::Premise;
-use drydock_proto::control::{BrokenLink, Finding, FindingResource, Verdict};
+use drydock_proto::control::{BrokenLink, Consequence, Finding, FindingResource, Verdict};
 pub use drydock_words::findings::{describe, is_failure};
 
 use crate::offline::Doubts;
@@ -18,6 +18,8 @@ pub struct Rule {
     pub name: &'static str,
     /// One sentence for the manual and for SARIF.
     pub meaning: &'static str,
+    /// What usually happens on AWS, which [`Draft::leads_to`] can correct. It is unspecified for a rule that is only about Drydock.
+    pub consequence: Consequence,
     /// Parts of AWS's messages that lead to this finding in the troubleshooting page.
     pub aws_errors: &'static [&'static str],
 }
@@ -28,6 +30,7 @@ impl Rule {
         let mut finding =
             Finding { name: self.name.to_owned(), resource: Some(resource), cause: cause.into(), ..Finding::default() };
         finding.set_verdict(verdict);
+        finding.set_consequence(self.consequence);
         finding.into()
     }
 
@@ -67,6 +70,12 @@ impl Draft {
     /// Names a fact without which there would be no finding.
     pub fn rests_on(mut self, premise: Premise) -> Self {
         self.1.push(premise);
+        self
+    }
+
+    /// Replaces the rule's usual consequence.
+    pub fn leads_to(mut self, consequence: Consequence) -> Self {
+        self.0.set_consequence(consequence);
         self
     }
 
@@ -146,7 +155,8 @@ impl Report {
             self.findings.insert(cause, finding);
             return;
         };
-        if finding.verdict() < known.verdict() {
+        // One missing route can break both ECS Exec and the start of tasks, and the second matters more.
+        if (finding.verdict(), finding.consequence()) < (known.verdict(), known.consequence()) {
             std::mem::swap(known, &mut finding);
         }
         // A resource that is only suspected must not turn red because another one fails for the same cause.

@@ -2,10 +2,14 @@
 
 use drydock_kit::{Concern, Registry, restrictions};
 
-use crate::{Account, Report, Rule, Unreadable};
+use crate::{Account, Consequence, Report, Rule, Unreadable};
 
-const REFUSED: Rule =
-    Rule { name: "refused-on-aws", meaning: "Drydock has accepted a request that AWS refuses.", aws_errors: &[] };
+const REFUSED: Rule = Rule {
+    name: "refused-on-aws",
+    meaning: "Drydock has accepted a request that AWS refuses.",
+    consequence: Consequence::Refused,
+    aws_errors: &[],
+};
 
 pub(crate) const RULES: &[&Rule] = &[&REFUSED];
 

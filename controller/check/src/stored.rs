@@ -5,13 +5,14 @@ use drydock_kit::stored::{self, InTasks, Kind, Setting, Source};
 use drydock_kit::table::GLOBAL_REGION;
 use serde_json::{Value, json};
 
-use crate::{Account, Report, Rule, Starter, Unreadable, Workload};
+use crate::{Account, Consequence, Report, Rule, Starter, Unreadable, Workload};
 
 pub(crate) const RULES: &[&Rule] = &[&STORED_ONLY];
 
 const STORED_ONLY: Rule = Rule {
     name: "stored-only",
     meaning: "Drydock stores a setting and returns it, but the setting has no effect here.",
+    consequence: Consequence::Unspecified,
     aws_errors: &[],
 };
 

@@ -7,11 +7,12 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use crate::offline::UNSUPPORTED;
-use crate::{Account, FindingResource, Report, Rule, Unreadable, Verdict};
+use crate::{Account, Consequence, FindingResource, Report, Rule, Unreadable, Verdict};
 
 const RACE: Rule = Rule {
     name: "missing-depends-on",
     meaning: "A resource of a template doesn't wait for a resource that it needs.",
+    consequence: Consequence::Refused,
     aws_errors: &[
         "does not have an associated load balancer",
         "belong to different networks",
@@ -22,26 +23,31 @@ const RACE: Rule = Rule {
 const ABSENT_DEPENDENCY: Rule = Rule {
     name: "depends-on-absent-resource",
     meaning: "A resource of a template depends on a resource whose condition is false.",
+    consequence: Consequence::Refused,
     aws_errors: &["Unresolved resource dependencies"],
 };
 const FIXED_COUNT: Rule = Rule {
     name: "fixed-desired-count",
     meaning: "A template sets the DesiredCount of a service that scales automatically.",
+    consequence: Consequence::Downtime,
     aws_errors: &[],
 };
 const EMPTY_VALUE: Rule = Rule {
     name: "empty-value",
     meaning: "A property of a template has no value.",
+    consequence: Consequence::Refused,
     aws_errors: &["'null' values are not allowed in templates"],
 };
 const MISSHAPEN_MAPPING: Rule = Rule {
     name: "misshapen-mapping",
     meaning: "A mapping of a template doesn't have exactly two levels of keys.",
+    consequence: Consequence::Refused,
     aws_errors: &["Every Mappings"],
 };
 const UNKNOWN_PROPERTY: Rule = Rule {
     name: "unknown-property",
     meaning: "A property of a template is misspelled, or newer than Drydock's copy of AWS's schemas.",
+    consequence: Consequence::Refused,
     aws_errors: &["extraneous key", "Encountered unsupported property"],
 };
 

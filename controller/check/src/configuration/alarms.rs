@@ -5,19 +5,21 @@ use serde::de::IgnoredAny;
 use serde_json::json;
 
 use super::metrics::{INSIGHTS, Metric, Namespace};
-use crate::{Account, Draft, FindingResource, Report, Rule, Unreadable, Verdict, is_placeholder};
+use crate::{Account, Consequence, Draft, FindingResource, Report, Rule, Unreadable, Verdict, is_placeholder};
 
 const SYMPTOM: &str = "The alarm never has data, so it doesn't react to the metric.";
 
 pub(super) const ALARM_WITHOUT_DATA: Rule = Rule {
     name: "alarm-without-data",
     meaning: "An alarm watches a metric or a dimension that doesn't exist.",
+    consequence: Consequence::BrokenFeature,
     aws_errors: &["INSUFFICIENT_DATA"],
 };
 
 pub(super) const METRIC_NOT_PUBLISHED: Rule = Rule {
     name: "metric-not-published",
     meaning: "An alarm watches a metric of AWS that Drydock never publishes.",
+    consequence: Consequence::Unspecified,
     aws_errors: &[],
 };
 

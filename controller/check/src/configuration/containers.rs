@@ -2,7 +2,7 @@
 
 use drydock_proto::ecs::{ContainerDefinition, LaunchType, TaskDefinition};
 
-use crate::{Draft, Report, Rule, Verdict, Workload, describe};
+use crate::{Consequence, Draft, Report, Rule, Verdict, Workload, describe};
 
 /// Linux's default, which Fargate keeps and Docker lowers to zero.
 const FIRST_UNPRIVILEGED_PORT: u16 = 1024;
@@ -11,12 +11,14 @@ const UNPRIVILEGED_PORT_CONTROL: &str = "net.ipv4.ip_unprivileged_port_start";
 pub(super) const EXEC_READ_ONLY: Rule = Rule {
     name: "exec-read-only",
     meaning: "ECS Exec is enabled for a container whose root file system is read-only.",
+    consequence: Consequence::BrokenFeature,
     aws_errors: &["The execute command failed due to an internal error"],
 };
 
 pub(super) const PRIVILEGED_PORT: Rule = Rule {
     name: "privileged-port",
     meaning: "A user other than root listens on a port below 1024 on Fargate.",
+    consequence: Consequence::NeverSteady,
     aws_errors: &["bind: Permission denied"],
 };
 

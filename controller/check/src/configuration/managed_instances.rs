@@ -9,19 +9,21 @@ use drydock_model::resources::needs;
 use super::services::chosen_zones;
 use crate::managed::{self, Provider};
 use crate::offline::may_have_invented_size;
-use crate::{Account, Draft, Report, Rule, Starter, Unreadable, Workload, describe};
+use crate::{Account, Consequence, Draft, Report, Rule, Starter, Unreadable, Workload, describe};
 
 const SYMPTOM: &str = "ECS launches no instance for the tasks, so they never start.";
 
 pub(super) const NO_INSTANCE_TYPE: Rule = Rule {
     name: "no-instance-type",
     meaning: "No instance type meets the requirements of a Managed Instances provider and of its tasks.",
+    consequence: Consequence::NeverSteady,
     aws_errors: &[],
 };
 
 pub(super) const NO_COMMON_ZONE: Rule = Rule {
     name: "no-common-zone",
     meaning: "Tasks have no subnet in a zone in which their Managed Instances provider has one.",
+    consequence: Consequence::NeverSteady,
     aws_errors: &[],
 };
 

@@ -9,7 +9,9 @@ use serde_json::{Map, Value, json};
 
 use crate::live::MISSING_SECRET_KEY;
 use crate::needs::{self, Needed, Registry, Repository};
-use crate::{Account, Draft, Report, Rule, Starter, Unreadable, Verdict, Workload, describe, is_placeholder};
+use crate::{
+    Account, Consequence, Draft, Report, Rule, Starter, Unreadable, Verdict, Workload, describe, is_placeholder,
+};
 
 const SECRET_TYPE: &str = "AWS::SecretsManager::Secret";
 const NO_SECRET: &str = "Tasks stop with \"ResourceInitializationError: unable to pull secrets or registry auth\".";
@@ -17,6 +19,7 @@ const NO_SECRET: &str = "Tasks stop with \"ResourceInitializationError: unable t
 pub(super) const MISSING_SECRET: Rule = Rule {
     name: "missing-secret",
     meaning: "A container needs a secret or a parameter that doesn't exist, or names it wrongly.",
+    consequence: Consequence::NeverSteady,
     aws_errors: &[
         "Secrets Manager can't find the specified secret",
         "invalid ssm parameters",
@@ -27,18 +30,21 @@ pub(super) const MISSING_SECRET: Rule = Rule {
 pub(super) const MISSING_LOG_GROUP: Rule = Rule {
     name: "missing-log-group",
     meaning: "A container logs to a group that doesn't exist.",
+    consequence: Consequence::NeverSteady,
     aws_errors: &["The specified log group does not exist"],
 };
 
 pub(super) const MISSING_IMAGE: Rule = Rule {
     name: "missing-image",
     meaning: "A repository lacks the image that a container needs.",
+    consequence: Consequence::NeverSteady,
     aws_errors: &["CannotPullContainerError"],
 };
 
 pub(super) const ROTATED_PASSWORD: Rule = Rule {
     name: "rotated-password",
     meaning: "A service reads a password once, but RDS changes it every week.",
+    consequence: Consequence::Downtime,
     aws_errors: &["password authentication failed"],
 };
 

@@ -11,7 +11,7 @@ use drydock_state::balancing::groups::{load_balancer_of, target_group};
 use drydock_state::balancing::health::{OTHER_ZONE, is_in_zone};
 use drydock_state::row::{RevisionRow, ServiceRow};
 
-use crate::{Account, Report, Rule, Starter, Unreadable, Verdict, Workload, describe, is_placeholder};
+use crate::{Account, Consequence, Report, Rule, Starter, Unreadable, Verdict, Workload, describe, is_placeholder};
 
 /// AWS keeps the first four addresses of each subnet, and the last.
 const RESERVED_ADDRESSES: u64 = 5;
@@ -21,36 +21,42 @@ const USUAL_TTL_SECONDS: u32 = 60;
 pub(super) const ZONE_NOT_ENABLED: Rule = Rule {
     name: "zone-not-enabled",
     meaning: "A service has a subnet in a zone that its load balancer lacks.",
+    consequence: Consequence::NeverSteady,
     aws_errors: &[OTHER_ZONE],
 };
 
 pub(super) const HEALTH_CHECK_PORT: Rule = Rule {
     name: "health-check-port",
     meaning: "A target group checks a fixed port that the task doesn't map.",
+    consequence: Consequence::NeverSteady,
     aws_errors: &["Task failed ELB health checks"],
 };
 
 pub(super) const SUBNET_TOO_SMALL: Rule = Rule {
     name: "subnet-too-small",
     meaning: "Services want more tasks than their subnets have addresses.",
+    consequence: Consequence::NeverSteady,
     aws_errors: &["InsufficientFreeAddressesInSubnet"],
 };
 
 pub(super) const NO_ROOM: Rule = Rule {
     name: "deployment-has-no-room",
     meaning: "A deployment's percentages allow neither stopping an old task nor starting a new one.",
+    consequence: Consequence::NeverSteady,
     aws_errors: &["was unable to stop or start tasks during a deployment"],
 };
 
 pub(super) const DETACHED_ALTERNATE: Rule = Rule {
     name: "detached-alternate-group",
     meaning: "No listener rule names the alternate target group of a service that shifts traffic.",
+    consequence: Consequence::Refused,
     aws_errors: &["invalid networking configuration"],
 };
 
 pub(super) const LONG_TTL: Rule = Rule {
     name: "long-dns-ttl",
     meaning: "Clients may cache a task's address long after a deployment has stopped the task.",
+    consequence: Consequence::Downtime,
     aws_errors: &[],
 };
 

@@ -3,13 +3,14 @@
 use drydock_model::requests::check_network_mode;
 use drydock_proto::ecs::{Compatibility, LaunchType, RunTaskRequest};
 
-use crate::{Account, Draft, Report, Rule, Unreadable, Workload, describe};
+use crate::{Account, Consequence, Draft, Report, Rule, Unreadable, Workload, describe};
 
 const SYMPTOM: &str = "No task starts. For a rule or a schedule, only CloudTrail shows RunTask's error.";
 
 pub(super) const TASK_REFUSED: Rule = Rule {
     name: "task-request-refused",
     meaning: "A rule, a schedule or a workflow asks for a task in a way that doesn't fit the task definition.",
+    consequence: Consequence::BrokenFeature,
     aws_errors: &["Network Configuration must be provided", "No Container Instances were found in your cluster"],
 };
 

@@ -5,11 +5,12 @@ use drydock_proto::ecs::{ContainerDefinition, CpuArchitecture, LaunchType};
 
 use super::scene::has_failed;
 use super::{Scene, Suspect};
-use crate::{Draft, Report, Rule, Unreadable, Verdict};
+use crate::{Consequence, Draft, Report, Rule, Unreadable, Verdict};
 
 pub(super) const WRONG_ARCHITECTURE: Rule = Rule {
     name: "wrong-architecture",
     meaning: "An image was built for another processor architecture than the one that runs it.",
+    consequence: Consequence::NeverSteady,
     aws_errors: &["exec format error", "does not contain descriptor matching platform"],
 };
 

@@ -9,25 +9,28 @@ use drydock_proto::ecs::{ContainerDefinition, LaunchType};
 use super::scene::has_failed;
 use super::{Scene, Suspect};
 use crate::configuration::{first_unprivileged_port, privileged_port};
-use crate::{Draft, Report, Rule, Unreadable, Verdict};
+use crate::{Consequence, Draft, Report, Rule, Unreadable, Verdict};
 
 const MIB: u64 = 1_024 * 1_024;
 
 pub(super) const SIGTERM_IGNORED: Rule = Rule {
     name: "sigterm-ignored",
     meaning: "A container doesn't exit after SIGTERM, and is killed when its stopTimeout ends.",
+    consequence: Consequence::Downtime,
     aws_errors: &["Exit code 137"],
 };
 
 pub(super) const MEMORY_AT_LIMIT: Rule = Rule {
     name: "memory-at-limit",
     meaning: "A container uses nearly all the memory that it may have, or was killed for using more.",
+    consequence: Consequence::Downtime,
     aws_errors: &["OutOfMemoryError: Container killed due to memory usage"],
 };
 
 pub(super) const HOSTNAME_REPLACED: Rule = Rule {
     name: "hostname-replaced",
     meaning: "A health check relies on the image's HOSTNAME, which Fargate replaces.",
+    consequence: Consequence::NeverSteady,
     aws_errors: &["Task failed container health checks"],
 };
 

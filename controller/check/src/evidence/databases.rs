@@ -8,11 +8,12 @@ use drydock_proto::agent::observation::Fact;
 
 use super::Scene;
 use crate::databases::{resource, settings, without_tls};
-use crate::{Draft, Report, Rule, Unreadable, Verdict};
+use crate::{Consequence, Draft, Report, Rule, Unreadable, Verdict};
 
 pub(super) const NEEDS_SUPERUSER: Rule = Rule {
     name: "database-superuser",
     meaning: "A statement needs a superuser, and the master user of RDS isn't one.",
+    consequence: Consequence::BrokenFeature,
     aws_errors: &["must be member of role", "must be able to SET ROLE", "must be superuser"],
 };
 

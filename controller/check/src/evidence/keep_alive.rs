@@ -10,7 +10,7 @@ use drydock_state::row::TaskRow;
 use serde_json::json;
 
 use super::{Scene, Suspect};
-use crate::{Account, Draft, Report, Rule, Unreadable};
+use crate::{Account, Consequence, Draft, Report, Rule, Unreadable};
 
 /// A connection that closes within this time before its task's end was closed by that end.
 const ENDING_MS: u64 = 2_000;
@@ -18,6 +18,7 @@ const ENDING_MS: u64 = 2_000;
 pub(super) const SHORT_KEEP_ALIVE: Rule = Rule {
     name: "short-keep-alive",
     meaning: "A server closes idle connections sooner than its load balancer does.",
+    consequence: Consequence::Downtime,
     aws_errors: &["502 Bad Gateway"],
 };
 

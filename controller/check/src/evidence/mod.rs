@@ -16,11 +16,12 @@ use drydock_proto::agent::Evidence;
 use drydock_state::row::TaskRow;
 
 use self::scene::{Scene, Suspect};
-use crate::{Account, Report, Rule, Unreadable};
+use crate::{Account, Consequence, Report, Rule, Unreadable};
 
 const NOT_OBSERVED: Rule = Rule {
     name: "tasks-not-observed",
     meaning: "Drydock couldn't observe some tasks, for example because they are simulated.",
+    consequence: Consequence::Unspecified,
     aws_errors: &[],
 };
 

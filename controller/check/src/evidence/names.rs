@@ -9,7 +9,9 @@ use drydock_proto::resolver::Endpoint;
 
 use super::scene::has_failed;
 use super::{Scene, Suspect, times};
-use crate::{Account, Draft, FindingResource, Report, Rule, Starter, Unreadable, Verdict, describe, network};
+use crate::{
+    Account, Consequence, Draft, FindingResource, Report, Rule, Starter, Unreadable, Verdict, describe, network,
+};
 
 /// Services that start together miss each other's names for a moment. A failure must last this long to count.
 const PERSISTENT_MS: u64 = 10_000;
@@ -20,24 +22,28 @@ const UNKNOWN_HOST: &str = "Calls fail with an error such as \"Name or service n
 pub(super) const FAILED_LOOKUP: Rule = Rule {
     name: "failed-lookup",
     meaning: "A task keeps looking up a private name that has no address.",
+    consequence: Consequence::BrokenFeature,
     aws_errors: &["Name or service not known"],
 };
 
 pub(super) const ALIAS_UNKNOWN: Rule = Rule {
     name: "alias-unknown-to-client",
     meaning: "A client of Service Connect started before the alias that it calls existed.",
+    consequence: Consequence::BrokenFeature,
     aws_errors: &["Name or service not known"],
 };
 
 pub(super) const PROXY_TIMEOUT: Rule = Rule {
     name: "service-connect-timeout",
     meaning: "The proxy of Service Connect ends requests at perRequestTimeoutSeconds.",
+    consequence: Consequence::BrokenFeature,
     aws_errors: &["upstream request timeout"],
 };
 
 pub(super) const PROXY_PORT: Rule = Rule {
     name: "service-connect-port",
     meaning: "A client calls an alias of Service Connect at a port that no service offers.",
+    consequence: Consequence::BrokenFeature,
     aws_errors: &[],
 };
 

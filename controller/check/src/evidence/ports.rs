@@ -11,25 +11,28 @@ use drydock_state::balancing::groups;
 
 use super::containers::checks_loopback;
 use super::{Scene, Suspect};
-use crate::{Draft, Report, Rule, Unreadable, Verdict};
+use crate::{Consequence, Draft, Report, Rule, Unreadable, Verdict};
 
 const REPLACED: &str = "Tasks stop with \"Task failed ELB health checks\", and are replaced again and again.";
 
 pub(super) const LOOPBACK: Rule = Rule {
     name: "listens-on-loopback",
     meaning: "A server listens only on the loopback address, so nothing outside its task can connect.",
+    consequence: Consequence::NeverSteady,
     aws_errors: &[FAILED_TARGET],
 };
 
 pub(super) const OTHER_PORT: Rule = Rule {
     name: "listens-on-other-port",
     meaning: "A server doesn't listen on the port that its load balancer checks.",
+    consequence: Consequence::NeverSteady,
     aws_errors: &[FAILED_TARGET],
 };
 
 pub(super) const GRACE_PERIOD: Rule = Rule {
     name: "grace-period-too-short",
     meaning: "Tasks are replaced as unhealthy before their server has started.",
+    consequence: Consequence::NeverSteady,
     aws_errors: &[FAILED_TARGET, "Task failed container health checks"],
 };
 

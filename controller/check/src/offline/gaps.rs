@@ -6,26 +6,30 @@ use drydock_kit::Premise;
 
 use super::keys::Origin;
 use super::refusals::Blame;
-use crate::{Draft, Finding, FindingResource, Rule, describe, is_placeholder};
+use crate::{Consequence, Draft, Finding, FindingResource, Rule, describe, is_placeholder};
 
 const REFUSED: Rule = Rule {
     name: "invalid-resource",
     meaning: "AWS would refuse the template or one of its resources.",
+    consequence: Consequence::Refused,
     aws_errors: &["Template format error", "Properties validation failed", "Circular dependency between resources"],
 };
 pub(crate) const UNSUPPORTED: Rule = Rule {
     name: "unsupported-resource",
     meaning: "A template has a type, a setting, a macro or a custom resource that Drydock can't check.",
+    consequence: Consequence::Unspecified,
     aws_errors: &[],
 };
 pub(crate) const UNKNOWN: Rule = Rule {
     name: "unknown-value",
     meaning: "A template depends on a parameter, an import or a resource that only your account has.",
+    consequence: Consequence::Unspecified,
     aws_errors: &[],
 };
 const QUOTA: Rule = Rule {
     name: "default-quota",
     meaning: "A resource of a template exceeds a quota that your account can raise.",
+    consequence: Consequence::Refused,
     aws_errors: &["Cannot exceed quota"],
 };
 

@@ -1,6 +1,6 @@
 //! Creates as much of one resource as possible, and notes what is missing.
 
-use drydock_cloudformation::dry::{self, Creation, Expected, Misfit};
+use drydock_cloudformation::dry::{self, Expected, Misfit};
 use drydock_cloudformation::ordering::Race;
 use drydock_cloudformation::proto::state::{PlannedResource, StackResource};
 use drydock_cloudformation::{Likeness, resolve};
@@ -240,15 +240,6 @@ impl StackRun<'_> {
         let changed = pairs.filter(|(before, after)| before != after && !after.is_empty());
         let secrets = changed.map(|(_, after)| after.to_owned()).collect();
         Ok(Resolved { properties, secrets })
-    }
-
-    pub(super) fn run_handler(
-        &mut self,
-        planned: &PlannedResource,
-        kind: &ResourceType,
-        properties: &Value,
-    ) -> Creation {
-        dry::create(self.deployment, &self.outline.id, &planned.logical_id, kind, properties)
     }
 
     /// Replaces a zone, a VPC, a target group or a cluster from outside the templates. The services accept unknown subnets, groups and roles as they are.

@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use drydock_cloudformation::dry::{self, Gaps, Mistake};
+use drydock_cloudformation::dry::{self, Creation, Gaps, Mistake};
 use drydock_cloudformation::proto::state::PlannedResource;
 use drydock_cloudformation::{Outline, Template};
 use drydock_kit::Origin::{Aws, Given};
-use drydock_kit::resources::{Wave, text};
+use drydock_kit::resources::{ResourceType, Wave, text};
 use drydock_kit::table::Members;
 use drydock_kit::{AwsError, Premise, State};
 use drydock_model::arn::partition;
@@ -209,6 +209,15 @@ impl StackRun<'_> {
                 }
             }
         }
+    }
+
+    pub(super) fn run_handler(
+        &mut self,
+        planned: &PlannedResource,
+        kind: &ResourceType,
+        properties: &Value,
+    ) -> Creation {
+        dry::create(self.deployment, &self.outline.id, &planned.logical_id, kind, properties)
     }
 
     fn outputs(&mut self, declared: &Members) -> Members {

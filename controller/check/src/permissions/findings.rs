@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::call::{ASSUME_ROLE, Caller, Necessity};
 use super::judge::{Objection, Problem, role_name, role_resource};
-use crate::{Account, Draft, Report, Rule, Verdict, describe};
+use crate::{Account, Consequence, Draft, Report, Rule, Verdict, describe};
 
 /// Actions that a cause names. The others are counted.
 const NAMED_ACTIONS_MAX: usize = 8;
@@ -18,16 +18,19 @@ const STATEMENTS_MAX: usize = 10;
 const MISSING_PERMISSION: Rule = Rule {
     name: "missing-permission",
     meaning: "A role's policies or its permissions boundary don't allow a call that is made with the role.",
+    consequence: Consequence::NeverSteady,
     aws_errors: &["AccessDeniedException", "is not authorized to perform", "not authorized to create managed-rule"],
 };
 const MISSING_ROLE: Rule = Rule {
     name: "missing-role",
     meaning: "A task, an instance or a target has no role for the calls that it needs.",
+    consequence: Consequence::NeverSteady,
     aws_errors: &["Unable to locate credentials", "a valid taskRoleArn is not being used"],
 };
 const ROLE_NOT_TRUSTED: Rule = Rule {
     name: "role-not-trusted",
     meaning: "A role's trust policy doesn't admit the service that has to assume the role.",
+    consequence: Consequence::NeverSteady,
     aws_errors: &[
         "ECS was unable to assume the role",
         "cannot be assumed by Lambda",
@@ -37,21 +40,25 @@ const ROLE_NOT_TRUSTED: Rule = Rule {
 const RESOURCE_POLICY: Rule = Rule {
     name: "resource-policy",
     meaning: "The policy of a queue, a topic, a function or another resource doesn't admit a caller.",
+    consequence: Consequence::BrokenFeature,
     aws_errors: &["Invalid permissions on Lambda function", "access denied by server", "Access Denied for bucket"],
 };
 const KEY_POLICY: Rule = Rule {
     name: "key-policy",
     meaning: "A caller can't use the KMS key of an encrypted resource.",
+    consequence: Consequence::NeverSteady,
     aws_errors: &["Access to KMS is not allowed", "KMS.AccessDeniedException"],
 };
 const MALFORMED_POLICY: Rule = Rule {
     name: "malformed-policy",
     meaning: "A role's policy has a Resource that isn't an ARN.",
+    consequence: Consequence::Refused,
     aws_errors: &["must be in ARN format"],
 };
 const UNKNOWN_ROLE: Rule = Rule {
     name: "unknown-role",
     meaning: "Drydock doesn't have a role, so its permissions aren't checked.",
+    consequence: Consequence::Unspecified,
     aws_errors: &[],
 };
 

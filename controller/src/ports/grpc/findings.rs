@@ -162,6 +162,7 @@ fn respond(core: &Core, examination: &Examination, request: &CheckRequest) -> Re
     coverage.services.retain(|entry| entry.service.iter().any(|service| is_wanted(&service.region)));
     live::select_services(&regions, request, &mut coverage.services)?;
     Ok(CheckResponse {
+        comparison: None,
         coverage: Some(within_limit(coverage)),
         findings,
         omitted_findings,
