@@ -196,6 +196,7 @@ pub(super) const STACK_FAILED: Rule = Rule {
 pub(super) const ONLY_RECORDED: Rule = Rule {
     name: drydock_words::findings::ONLY_RECORDED,
     meaning: "Drydock stores a resource, but doesn't run it.",
+    consequence: Consequence::Unspecified,
     aws_errors: &[],
 };
 pub(super) const SPLIT_FILE_SYSTEM: Rule = Rule {
@@ -219,6 +220,7 @@ pub(super) const LIMIT_REACHED: Rule = Rule {
 pub(super) const RECORDS_LOST: Rule = Rule {
     name: drydock_kit::shards::LOSS_FINDING,
     meaning: "A stream's records were evicted from a full store, or expired before a function or Firehose got them.",
+    consequence: Consequence::Unspecified,
     aws_errors: &[],
 };
 pub(super) const INTERNAL_FAULT: Rule = Rule {
