@@ -40,6 +40,7 @@ has_boto3() { python3 -c 'import boto3; from botocore.parsers import RpcV2CBORPa
 has_chromium() { chromium --version; }
 has_curl() { type curl; }
 has_faketime() { [ -e "/usr/lib/$(uname -m)-linux-gnu/faketime/libfaketimeMT.so.1" ]; }
+has_git() { type git; }
 has_moto() { python3 -c 'import moto.server'; }
 has_prometheus() { type prometheus; }
 has_python() { type python3; }

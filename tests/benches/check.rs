@@ -1,8 +1,9 @@
-//! The time of `drydock check -f` beside cfn-lint, and the cost of checking a cluster as it grows.
+//! The time of `drydock check -f` beside cfn-lint, and the cost of checking a change or a cluster as it grows.
 //!
 //! `cargo bench -p drydock-tests --bench check`
 #![allow(clippy::print_stdout, reason = "a benchmark prints its results")]
 
+use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
@@ -82,21 +83,36 @@ fn time_of(command: &mut Command) -> Result<Duration> {
     Ok(start.elapsed())
 }
 
+/// Writes a template and the version before it, in which every service has another size. Returns the number of resources.
+fn write_versions(folder: &Path, services: usize) -> Result<usize> {
+    let template = base()? + &(1..=services).map(service).collect::<String>();
+    std::fs::create_dir(folder)?;
+    std::fs::write(folder.join("template.yaml"), &template)?;
+    std::fs::write(folder.join("earlier.yaml"), template.replace("Memory: \"512\"", "Memory: \"1024\""))?;
+    Ok(template.matches("Type: AWS::").count())
+}
+
 fn beside_cfn_lint() -> Result<()> {
     let folder = TempDir::with_prefix_in("check-", stage::scratch())?;
-    let file = folder.path().join("template.yaml");
-    let template = base()? + &(1..=3).map(service).collect::<String>();
-    std::fs::write(&file, &template)?;
-    let mut check_times = Vec::new();
-    let mut lint_times = Vec::new();
+    let (small, large) = (folder.path().join("small"), folder.path().join("large"));
+    let (size, large_size) = (write_versions(&small, 3)?, write_versions(&large, 59)?);
+    let check = |folder: &Path, options: &[&str]| {
+        let mut command = Command::new(drydock_tests::binary());
+        time_of(command.current_dir(folder).args(["check", "--file", "template.yaml"]).args(options))
+    };
+    let against = ["--against", "earlier.yaml"];
+    let [mut checks, mut changes, mut large_changes, mut lints] = [const { Vec::new() }; 4];
     for _ in 0..ROUNDS {
-        check_times.push(time_of(Command::new(drydock_tests::binary()).args(["check", "--file"]).arg(&file))?);
-        lint_times.push(time_of(Command::new("cfn-lint").arg(&file).args(["--non-zero-exit-code", "error"]))?);
+        checks.push(check(&small, &[])?);
+        changes.push(check(&small, &against)?);
+        large_changes.push(check(&large, &against)?);
+        let mut lint = Command::new("cfn-lint");
+        lints.push(time_of(lint.arg(small.join("template.yaml")).args(["--non-zero-exit-code", "error"]))?);
     }
-    let check = median(check_times);
-    let lint = median(lint_times);
-    let size = template.matches("Type: AWS::").count();
+    let [check, change, large_change, lint] = [checks, changes, large_changes, lints].map(median);
     println!("{size} resources: {check:.2} s for check, {lint:.2} s for cfn-lint; ratio {:.2}", check / lint);
+    println!("their change: {change:.2} s; ratio to cfn-lint {:.2}", change / lint);
+    println!("a change of {large_size} resources: {large_change:.2} s; ratio {:.1}", large_change / change);
     Ok(())
 }
 

@@ -1,5 +1,7 @@
 //! Examines a project without running it. Root modules are applied to a cluster that has no instances, and templates are deployed in memory.
 
+mod change;
+
 use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
@@ -10,6 +12,7 @@ use drydock_client::context::Context;
 use drydock_client::failure::Failure;
 use drydock_client::output::Screen;
 use drydock_commands::check::{self, Arguments};
+use drydock_commands::stack::source::Wanted;
 use drydock_kit::resources::text;
 use drydock_local::projects::state;
 use drydock_project::init::plan_for_check;
@@ -20,12 +23,15 @@ use drydock_proto::control::{
 use serde_json::Value;
 use tempfile::TempDir;
 
+use self::change::Earlier;
 use crate::stack::{self, Site};
 
 /// One run of `drydock check PATH`.
 pub struct Examination<'a> {
     arguments: &'a Arguments,
     plan: Plan,
+    /// The version that `--against` names.
+    earlier: Option<Earlier>,
     /// Has the copies and the states, and is removed with this value.
     folder: TempDir,
 }
@@ -44,7 +50,9 @@ impl<'a> Examination<'a> {
         plan.account.id = arguments.account_id().map(str::to_owned).or(plan.account.id);
         plan.account.region = region.map(str::to_owned).or(plan.account.region);
         let folder = tempfile::Builder::new().prefix("drydock-").permissions(Permissions::from_mode(0o700)).tempdir();
-        Ok(Self { arguments, plan, folder: folder.map_err(Failure::system("can't create a temporary folder"))? })
+        let folder = folder.map_err(Failure::system("can't create a temporary folder"))?;
+        let earlier = arguments.against().map(|name| Earlier::prepare(name, arguments, &plan)).transpose()?;
+        Ok(Self { arguments, plan, earlier, folder })
     }
 
     /// The account and the region, as far as they are known.
@@ -56,7 +64,8 @@ impl<'a> Examination<'a> {
     /// Whether a tool has to call AWS's API.
     #[must_use]
     pub fn needs_cluster(&self) -> bool {
-        self.plan.parts.iter().any(|part| matches!(part.stack, Stack::Terraform(_) | Stack::Cdk(_)))
+        let earlier = self.earlier.iter().flat_map(Earlier::parts);
+        self.plan.parts.iter().chain(earlier).any(|part| matches!(part.stack, Stack::Terraform(_) | Stack::Cdk(_)))
     }
 
     /// The file that stands for the project in a report.
@@ -70,41 +79,40 @@ impl<'a> Examination<'a> {
     /// # Errors
     /// A stack can't be evaluated, or its tool is missing.
     pub async fn run(&self, context: Context) -> Result<CheckResponse, Failure> {
-        let folder = self.folder.path();
-        // The downloads of `drydock dev` are used if there are any, but a check creates no folder that lasts.
-        let cache = state::projects_folder().ok().filter(|cache| cache.is_dir()).unwrap_or_else(|| folder.to_owned());
-        let site = Site { is_check: true, ..Site::new(context, &self.plan.name, &self.plan, folder, &cache) };
-        let mut modules = Vec::new();
-        let mut templates = Vec::new();
-        for part in &self.plan.parts {
-            match Box::pin(stack::templates(part, &site)).await? {
-                Some(stacks) => templates.extend(stacks),
-                None => modules.push(part.clone()),
-            }
-        }
-        let outside = outside(&self.plan.account, &site.facts.take());
-        for wanted in &mut templates {
-            for name in &wanted.declared {
-                if let Some(value) = outside.given.get(&format!("parameter.{name}")) {
-                    wanted.parameters.entry(name.clone()).or_insert_with(|| value.clone());
-                }
-            }
-        }
-        self.arguments.give_inputs(&mut templates)?;
-
-        let mut response = CheckResponse::default();
-        if !modules.is_empty() {
-            response = Box::pin(examine_modules(&modules, &site)).await?;
-        }
-        if !templates.is_empty() {
-            let Account { id, region, .. } = &self.plan.account;
-            add(&mut response, check::examine_templates(&templates, id.as_deref(), region.as_deref(), &outside)?);
-        }
+        let site = self.site(context, &self.plan);
+        let mut stacks = Stacks::read(&self.plan, &site).await?;
+        self.arguments.give_inputs(&mut stacks.templates)?;
+        let mut response = match &self.earlier {
+            Some(earlier) => Box::pin(self.examine_change(earlier, &stacks, site)).await?,
+            None => Box::pin(self.examine(&stacks, &site)).await?,
+        };
         let in_findings =
             response.findings.iter_mut().flat_map(|finding| finding.resource.iter_mut().chain(&mut finding.affected));
         let services = response.coverage.iter_mut().flat_map(|coverage| &mut coverage.services);
-        for resource in in_findings.chain(services.filter_map(|covered| covered.service.as_mut())) {
+        let changes = response.comparison.iter_mut().flat_map(|comparison| &mut comparison.changes);
+        let others = services.map(|covered| &mut covered.service).chain(changes.map(|change| &mut change.resource));
+        for resource in in_findings.chain(others.flatten()) {
             self.place(resource);
+        }
+        Ok(response)
+    }
+
+    /// Both versions of a project have the same name, and share their states and their stand-ins.
+    fn site(&self, context: Context, plan: &Plan) -> Site {
+        let folder = self.folder.path();
+        // The downloads of `drydock dev` are used if there are any, but a check creates no folder that lasts.
+        let cache = state::projects_folder().ok().filter(|cache| cache.is_dir()).unwrap_or_else(|| folder.to_owned());
+        Site { is_check: true, ..Site::new(context, &self.plan.name, plan, folder, &cache) }
+    }
+
+    async fn examine(&self, stacks: &Stacks, site: &Site) -> Result<CheckResponse, Failure> {
+        let mut response = Box::pin(examine_modules(&stacks.modules, site)).await?;
+        if !stacks.templates.is_empty() {
+            let Account { id, region, .. } = &self.plan.account;
+            add(
+                &mut response,
+                check::examine_templates(&stacks.templates, id.as_deref(), region.as_deref(), &stacks.outside)?,
+            );
         }
         Ok(response)
     }
@@ -126,6 +134,36 @@ impl<'a> Examination<'a> {
             (file, resource.line) = origin.unwrap_or_default();
         }
         resource.file = relative(&file).display().to_string();
+    }
+}
+
+/// The stacks of one version of a project.
+#[derive(Default)]
+struct Stacks {
+    modules: Vec<Part>,
+    templates: Vec<Wanted>,
+    outside: Outside,
+}
+
+impl Stacks {
+    /// Synthesizes and converts the templates, and gives them the project's values.
+    async fn read(plan: &Plan, site: &Site) -> Result<Self, Failure> {
+        let mut stacks = Self::default();
+        for part in &plan.parts {
+            match Box::pin(stack::templates(part, site)).await? {
+                Some(templates) => stacks.templates.extend(templates),
+                None => stacks.modules.push(part.clone()),
+            }
+        }
+        stacks.outside = outside(&plan.account, &site.facts.take());
+        for wanted in &mut stacks.templates {
+            for name in &wanted.declared {
+                if let Some(value) = stacks.outside.given.get(&format!("parameter.{name}")) {
+                    wanted.parameters.entry(name.clone()).or_insert_with(|| value.clone());
+                }
+            }
+        }
+        Ok(stacks)
     }
 }
 
@@ -166,6 +204,9 @@ fn relative(file: &Path) -> PathBuf {
 }
 
 async fn examine_modules(modules: &[Part], site: &Site) -> Result<CheckResponse, Failure> {
+    if modules.is_empty() {
+        return Ok(CheckResponse::default());
+    }
     let Context { client, screen, .. } = &site.context;
     // A cluster that has a project holds its deliveries to other machines, such as the confirmations of webhooks.
     let project =

@@ -1,6 +1,7 @@
 //! Reads, plans and changes resources. A resource that fails through no fault of the stack becomes a placeholder: Terraform gets its
 //! planned state with invented attributes, and carries on.
 
+use std::collections::BTreeSet;
 use std::fs::{File, TryLockError};
 use std::io;
 use std::net::IpAddr;
@@ -12,6 +13,7 @@ use drydock_surroundings::{DOMAIN, is_placeholder};
 use prost::Message as _;
 use rmpv::Value;
 
+use crate::journal::{self, Event};
 use crate::literals::{parents, restore};
 use crate::note::{Blame, Note};
 use crate::order::names_of;
@@ -102,14 +104,16 @@ impl Instance {
 
     pub(crate) async fn plan(&self, message: Bytes) -> io::Result<Bytes> {
         let mut request = PlanRequest::decode(message.clone())?;
-        let proposed = decode(Some(&request.proposed))?;
-        self.expect(&request.type_name, &proposed, decode(Some(&request.prior))?.is_nil()).await;
+        let (prior, proposed) = (decode(Some(&request.prior))?, decode(Some(&request.proposed))?);
+        self.expect(&request.type_name, &proposed, prior.is_nil()).await;
         let Some(note) = Note::of(&request.private) else {
-            return self.plugin.call("PlanResourceChange", &message).await;
+            let response = self.plugin.call("PlanResourceChange", &message).await?;
+            self.record_plan(&request.type_name, &prior, &PlanResponse::decode(response.clone())?)?;
+            return Ok(response);
         };
         request.private.clear();
         let mut response: PlanResponse = self.plugin.ask("PlanResourceChange", &request).await?;
-        let prior = decode(Some(&request.prior))?;
+        self.record_plan(&request.type_name, &prior, &response)?;
         // A replacement's creation is planned from nothing, and is a new attempt.
         if !prior.is_nil() {
             response.private = note.to_private();
@@ -127,9 +131,37 @@ impl Instance {
         let request = ApplyRequest::decode(message)?;
         let (type_name, planned) = (request.type_name.clone(), decode(Some(&request.planned))?);
         self.await_earlier_settings(&type_name, &planned).await;
-        let response = self.change(request).await;
+        let response = self.change(request.clone()).await;
         self.settle(&type_name, &planned).await;
-        response
+        let response = response?;
+        self.record_change(&request, &response)?;
+        Ok(response)
+    }
+
+    fn record_plan(&self, type_name: &str, prior: &Value, response: &PlanResponse) -> io::Result<()> {
+        let Some(file) = &self.proxy.settings.journal else { return Ok(()) };
+        let planned = decode(response.planned.as_ref())?;
+        // The provider also lists the id, and attributes that haven't changed.
+        let names = response.requires_replace.iter().filter_map(AttributePath::name);
+        let causes: BTreeSet<&str> = names.filter(|name| *name != "id" && prior[*name] != planned[*name]).collect();
+        if causes.is_empty() {
+            return Ok(());
+        }
+        let is_open = causes.iter().any(|name| is_unknown(&planned[*name]));
+        let causes = causes.into_iter().map(str::to_owned).collect();
+        journal::append(file, type_name, prior, &Event::Outdated { causes, is_open })
+    }
+
+    fn record_change(&self, request: &ApplyRequest, response: &ApplyResponse) -> io::Result<()> {
+        let Some(file) = &self.proxy.settings.journal else { return Ok(()) };
+        let (state, event) = if decode(Some(&request.planned))?.is_nil() {
+            // A placeholder passes its own note on.
+            let refusal = Note::of(&response.private).filter(|note| Note::of(&request.private).as_ref() != Some(note));
+            (Some(&request.prior), Event::Deleted(refusal))
+        } else {
+            (response.state.as_ref(), Event::Configured(journal::arguments(&decode(Some(&request.config))?)))
+        };
+        journal::append(file, &request.type_name, &decode(state)?, &event)
     }
 
     async fn change(&self, mut request: ApplyRequest) -> io::Result<ApplyResponse> {
@@ -176,7 +208,7 @@ impl Instance {
         let subject = if planned.is_nil() { &prior } else { &sent };
         let (mut response, mut refusal) = self.attempt(&request).await?;
         if let Some(error) = errors_in(&response.diagnostics)
-            && decode(response.state.as_ref())?.is_nil()
+            && (decode(response.state.as_ref())?.is_nil() || (planned.is_nil() && self.proxy.settings.is_check))
             && self.blame(&request.type_name, subject, &error, refusal.as_ref()).await == Blame::Stack
         {
             self.await_all_others().await;

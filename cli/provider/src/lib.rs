@@ -4,6 +4,7 @@
 //! The proxy is a process of its own, and Terraform is its child. Both therefore finish and save the state if `drydock dev` is killed.
 
 mod changes;
+mod journal;
 mod literals;
 mod lookups;
 mod note;
@@ -27,6 +28,7 @@ use std::sync::Arc;
 
 use drydock_client::failure::{EXIT_INTERRUPTED, Failure};
 use drydock_surroundings::Lookup;
+pub use journal::{Event, Journal};
 pub use note::{Blame, Note};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -69,6 +71,8 @@ pub struct Settings {
     pub retries_placeholders: bool,
     /// No service is created while this file is locked, because its image is still being built, or if the file isn't empty afterwards.
     pub build_lock: PathBuf,
+    /// The file to which the [`Journal`] is appended, if one is wanted.
+    pub journal: Option<PathBuf>,
 }
 
 /// Runs Terraform's command line behind the proxy, and ends as that command does.

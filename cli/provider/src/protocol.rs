@@ -59,7 +59,7 @@ impl Diagnostic {
 
     /// The top-level attribute that it is about.
     pub(crate) fn attribute_name(&self) -> Option<&str> {
-        self.attribute.as_ref()?.steps.first()?.attribute_name.as_deref()
+        self.attribute.as_ref()?.name()
     }
 }
 
@@ -78,6 +78,11 @@ pub(crate) struct AttributePath {
 impl AttributePath {
     pub(crate) fn of(name: &str) -> Self {
         Self { steps: vec![Step { attribute_name: Some(name.to_owned()), ..Step::default() }] }
+    }
+
+    /// The attribute of the resource in which the path starts.
+    pub(crate) fn name(&self) -> Option<&str> {
+        self.steps.first()?.attribute_name.as_deref()
     }
 }
 

@@ -55,7 +55,9 @@ pub(crate) struct Stack {
 
 impl Proxy {
     pub(crate) async fn start(settings: Settings, folder: &Path) -> Result<Self, Failure> {
-        let relay = Relay::start(settings.aws_address.clone()).await.map_err(Failure::system("can't open a port"))?;
+        let relay = Relay::start(settings.aws_address.clone(), settings.is_check)
+            .await
+            .map_err(Failure::system("can't open a port"))?;
         let proxies = ["HTTP_PROXY", "HTTPS_PROXY", "http_proxy", "https_proxy"];
         let mut variables = Vec::from(proxies.map(|name| (name, format!("http://{}", relay.address))));
         variables.push(("AWS_ENDPOINT_URL", relay.endpoint()));

@@ -7,6 +7,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use drydock_model::error::Origin;
 use drydock_tls::plain_http;
 use http::header::{CONNECTION, CONTENT_LENGTH, TRANSFER_ENCODING};
 use http::{HeaderMap, Method, Request, Response, StatusCode};
@@ -30,19 +31,22 @@ const SERVICES_WITH_URLS: [&str; 2] = ["ecr", "sqs"];
 /// The starts of the operations that create or change a resource.
 const WRITES: [&str; 10] =
     ["Add", "Associate", "Attach", "Authorize", "Create", "Modify", "Put", "Register", "Set", "Update"];
+const DELETION: &str = "Delete";
 
 pub(crate) struct Relay {
     pub(crate) address: SocketAddr,
     /// The `host:port` of the AWS port.
     cluster: String,
+    /// No task runs in a check, so nothing lets go of a resource while the provider retries its deletion.
+    is_check: bool,
     refusals: Mutex<VecDeque<Refusal>>,
 }
 
 impl Relay {
     /// Serves until the process ends.
-    pub(crate) async fn start(cluster: String) -> io::Result<Arc<Self>> {
+    pub(crate) async fn start(cluster: String, is_check: bool) -> io::Result<Arc<Self>> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
-        let relay = Arc::new(Self { address: listener.local_addr()?, cluster, refusals: Mutex::default() });
+        let relay = Arc::new(Self { address: listener.local_addr()?, cluster, is_check, refusals: Mutex::default() });
         tokio::spawn(relay.clone().serve(listener));
         Ok(relay)
     }
@@ -77,12 +81,15 @@ impl Relay {
         let signature = header(request.headers(), "authorization");
         let names_host =
             SERVICES_WITH_URLS.iter().any(|service| signature.contains(&format!("/{service}/aws4_request")));
-        let is_write = is_write(&request);
+        let (is_write, is_deletion) = (is_write(&request), is_deletion(&request));
 
         let mut response = plain_http::send(&*self.cluster, request, RESPONSE_BYTES_MAX).await?;
         if let Some(refusal) = Refusal::of(&response) {
             let mut refusals = self.refusals.lock().await;
-            if is_write && refusal.ends_retries(refusals.iter()) {
+            // The provider takes the exception for a missing resource as a deletion's success.
+            let is_lasting =
+                is_write || (self.is_check && is_deletion && !matches!(refusal.origin, Origin::Missing(_)));
+            if is_lasting && refusal.ends_retries(refusals.iter()) {
                 // The provider chooses what to retry by the exception. Its error still has the request's id, which leads to the refusal.
                 *response.status_mut() = StatusCode::BAD_REQUEST;
                 response.body_mut().clear();
@@ -110,12 +117,21 @@ fn header<'a>(headers: &'a HeaderMap, name: &str) -> &'a str {
     headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default()
 }
 
-/// The provider's waiters repeat reads that are refused, and must see each exception as it is.
-fn is_write(request: &Request<Bytes>) -> bool {
+/// `None` for the protocols that name an operation by its method and path.
+fn operation(request: &Request<Bytes>) -> Option<&str> {
     let in_target = header(request.headers(), "x-amz-target").rsplit('.').next().filter(|name| !name.is_empty());
     let in_path = request.uri().path().split_once("/operation/").map(|(_, name)| name);
     let mut fields = std::str::from_utf8(request.body()).unwrap_or_default().split('&');
-    match in_target.or(in_path).or_else(|| fields.find_map(|field| field.strip_prefix("Action="))) {
+    in_target.or(in_path).or_else(|| fields.find_map(|field| field.strip_prefix("Action=")))
+}
+
+fn is_deletion(request: &Request<Bytes>) -> bool {
+    operation(request).map_or(request.method() == Method::DELETE, |operation| operation.starts_with(DELETION))
+}
+
+/// The provider's waiters repeat reads that are refused, and must see each exception as it is.
+fn is_write(request: &Request<Bytes>) -> bool {
+    match operation(request) {
         Some(operation) => WRITES.iter().any(|verb| operation.starts_with(verb)),
         None => matches!(*request.method(), Method::POST | Method::PUT),
     }

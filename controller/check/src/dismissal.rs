@@ -63,7 +63,7 @@ pub fn apply(dismissals: &[Dismissal], findings: &mut [Finding]) {
     rank(findings);
 }
 
-/// Puts the most serious findings first, and the dismissed findings last.
+/// Puts the most serious findings first, and the preexisting and dismissed findings last.
 pub fn rank(findings: &mut [Finding]) {
-    findings.sort_by_key(|finding| (finding.dismissed, finding.verdict()));
+    findings.sort_by_key(|finding| (finding.dismissed, finding.preexisting, finding.verdict()));
 }

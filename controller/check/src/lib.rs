@@ -4,6 +4,7 @@
 mod account;
 mod architecture;
 pub mod automation;
+pub mod change;
 pub mod configuration;
 mod coverage;
 mod databases;
@@ -69,6 +70,7 @@ pub fn rules() -> impl Iterator<Item = &'static Rule> {
         .iter()
         .flat_map(|subject| subject.rules.iter().copied())
         .chain(offline::RULES.iter().copied())
+        .chain(change::RULES.iter().copied())
         .chain(evidence::RULES.iter().copied())
         .chain(live::RULES.iter().copied())
         .chain([&UNREADABLE])

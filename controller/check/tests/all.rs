@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::needless_pass_by_value, reason = "tests")]
 
 mod agreement;
+mod change;
 mod configuration;
 mod coverage;
 mod databases;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use drydock_proto::control::{Finding, FindingResource, Verdict};
+use drydock_proto::control::{Consequence, Finding, FindingResource, Verdict};
 
 use crate::short::{short_id, times};
 
@@ -53,6 +53,19 @@ pub const fn label(verdict: Verdict) -> &'static str {
         Verdict::WouldFailOnAws => "would fail on AWS",
         Verdict::Hint => "hint",
         Verdict::NotChecked | Verdict::Unspecified => "not checked",
+    }
+}
+
+/// A consequence in words. It is empty if the consequence is unspecified.
+#[must_use]
+pub const fn impact(consequence: Consequence) -> &'static str {
+    match consequence {
+        Consequence::Refused => "refused",
+        Consequence::NeverSteady => "never steady",
+        Consequence::LosesData => "loses data",
+        Consequence::Downtime => "downtime",
+        Consequence::BrokenFeature => "broken feature",
+        Consequence::Unspecified => "",
     }
 }
 
@@ -116,7 +129,9 @@ pub fn dismissal(finding: &Finding) -> String {
 /// The labelled parts of a finding that follow its cause.
 #[must_use]
 pub fn details(finding: &Finding) -> Vec<(&'static str, String)> {
-    let mut parts = vec![("Affects", affected(finding)), ("On AWS", finding.symptom.clone())];
+    let impact = if is_failure(finding) { impact(finding.consequence()) } else { "" };
+    let mut parts =
+        vec![("Impact", impact.to_owned()), ("Affects", affected(finding)), ("On AWS", finding.symptom.clone())];
     parts.extend(finding.evidence.iter().map(|sentence| ("Evidence", sentence.clone())));
     parts.push(("Fix", finding.fix.clone()));
     parts.retain(|(_, text)| !text.is_empty());
@@ -141,7 +156,11 @@ fn affected(finding: &Finding) -> String {
 /// A finding in full, below a heading that starts with its verdict in capitals.
 #[must_use]
 pub fn in_full(finding: &Finding) -> Vec<String> {
-    let verdict = if finding.dismissed { "dismissed" } else { label(finding.verdict()) };
+    let verdict = match finding {
+        Finding { dismissed: true, .. } => "dismissed",
+        Finding { preexisting: true, .. } => "preexisting",
+        _ => label(finding.verdict()),
+    };
     let heading = format!("{}  {}: {}", verdict.to_uppercase(), finding.name, subject(finding));
     let mut lines = vec![heading, format!("  {}", finding.cause)];
     let mut previous_label = "";
@@ -210,7 +229,13 @@ pub fn printable(text: &str) -> String {
 
 fn with_verdict(findings: &[Finding], verdict: Verdict) -> impl Iterator<Item = &Finding> {
     // Comparing labels shows the verdicts of later releases as not checked.
-    findings.iter().filter(move |finding| !finding.dismissed && label(finding.verdict()) == label(verdict))
+    let new = findings.iter().filter(|finding| !finding.dismissed && !finding.preexisting);
+    new.filter(move |finding| label(finding.verdict()) == label(verdict))
+}
+
+/// The findings that the earlier version of a change has too, unless they are dismissed.
+pub fn preexisting(findings: &[Finding]) -> impl Iterator<Item = &Finding> {
+    findings.iter().filter(|finding| finding.preexisting && !finding.dismissed)
 }
 
 /// A list of findings as paragraphs, with empty lines between them.
@@ -240,6 +265,10 @@ pub fn lines(findings: &[Finding], detail: Detail) -> Vec<String> {
             paragraphs.push(vec![format!("… and {} more. `drydock check` lists all findings.", count - limit)]);
         }
     }
+    let old: Vec<String> = preexisting(findings).map(|finding| format!("- {}", in_short(finding))).collect();
+    if !old.is_empty() {
+        paragraphs.push([vec!["Preexisting:".to_owned()], old].concat());
+    }
     paragraphs.join(&String::new())
 }
 
@@ -254,15 +283,18 @@ pub fn counts(findings: &[Finding]) -> String {
             count => parts.push(format!("{count} {}", label(verdict))),
         }
     }
+    let old = preexisting(findings).count();
+    parts.extend((old > 0).then(|| format!("{old} preexisting")));
     let dismissed = findings.iter().filter(|finding| finding.dismissed).count();
     parts.extend((dismissed > 0).then(|| format!("{dismissed} dismissed")));
     if parts.is_empty() { "no findings".to_owned() } else { parts.join(", ") }
 }
 
-/// Whether something fails or would fail, and no user has dismissed that.
+/// Whether something fails or would fail, and that is neither dismissed nor older than the change that is checked.
 #[must_use]
 pub fn is_failure(finding: &Finding) -> bool {
-    !finding.dismissed && matches!(finding.verdict(), Verdict::FailingHere | Verdict::WouldFailOnAws)
+    let is_excused = finding.dismissed || finding.preexisting;
+    !is_excused && matches!(finding.verdict(), Verdict::FailingHere | Verdict::WouldFailOnAws)
 }
 
 /// Names a resource inside a sentence, as in `route table private` or `service web`.

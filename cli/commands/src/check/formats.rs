@@ -1,4 +1,4 @@
-//! The report of a check as text, JSON, JUnit XML and SARIF.
+//! The report of a check as text, JSON, JUnit XML, SARIF and Markdown.
 
 use std::path::Path;
 use std::time::Duration;
@@ -12,11 +12,12 @@ use drydock_words::fit::all_wrapped;
 
 use super::sarif::{self, in_file};
 use super::summary::{Summary, is_incomplete, missing_facts};
+use super::{change, markdown};
 
 /// The findings that describe how a resource behaves on a Drydock cluster, and say nothing about AWS.
 const ABOUT_CLUSTERS: [&str; 2] = ["stored-only", "metric-not-published"];
 /// The words that start a line and get a colour, with their ANSI codes.
-const COLOURS: [(&str, &str); 12] = [
+const COLOURS: [(&str, &str); 14] = [
     ("FAILING HERE", "1;31"),
     ("WOULD FAIL ON AWS", "1;31"),
     ("FAILED", "1;31"),
@@ -28,8 +29,12 @@ const COLOURS: [(&str, &str); 12] = [
     ("Hints:", "1;33"),
     ("Not checked:", "1"),
     ("Missing facts:", "1"),
+    ("Preexisting:", "1"),
+    ("Changes:", "1"),
     ("  Fix:", "1"),
 ];
+/// The text of a report names this many changed resources, unless it is wide. The others are counted.
+const CHANGES_MAX: usize = 20;
 /// The column at which the texts beside labels such as `Evidence:` start.
 const LABEL_COLUMNS: usize = 12;
 /// On a narrower terminal, texts don't hang beside their labels.
@@ -42,6 +47,7 @@ pub(super) enum ReportFormat {
     Json,
     Junit,
     Sarif,
+    Markdown,
 }
 
 /// The settings of a report beside its content.
@@ -56,13 +62,12 @@ pub(super) struct Style<'a> {
 pub(super) fn show(summary: Summary<'_>, style: Style<'_>, screen: &Screen) -> Result<(), Failure> {
     let response = summary.response;
     let is_wide = screen.room() == Room::Wide;
+    let shown = (style.is_of_files && !is_wide).then(|| about_aws(response));
+    let for_people = Summary { response: shown.as_ref().unwrap_or(response), ..summary };
     match style.format {
         None if screen.format != Format::Table => screen.document(response),
-        None | Some(ReportFormat::Text) => {
-            let shown = (style.is_of_files && !is_wide).then(|| about_aws(response));
-            let summary = Summary { response: shown.as_ref().unwrap_or(response), ..summary };
-            print(&painted(&text(summary, is_wide), screen))
-        }
+        None | Some(ReportFormat::Text) => print(&painted(&text(for_people, is_wide), screen)),
+        Some(ReportFormat::Markdown) => print(&markdown::comment(for_people)),
         Some(ReportFormat::Json) => print(&document(response, Format::Json)?),
         Some(ReportFormat::Junit) => print(&junit(summary)),
         Some(ReportFormat::Sarif) => {
@@ -107,6 +112,16 @@ pub(super) fn text(summary: Summary<'_>, is_wide: bool) -> Vec<String> {
     let response = summary.response;
     let mut lines = findings::lines(&response.findings, if is_wide { Detail::Full } else { Detail::Usual });
     if !lines.is_empty() {
+        lines.push(String::new());
+    }
+    let changes: Vec<String> = response.comparison.iter().flat_map(change::lines).collect();
+    if !changes.is_empty() {
+        let shown = if is_wide { changes.len() } else { changes.len().min(CHANGES_MAX) };
+        lines.push("Changes:".to_owned());
+        lines.extend(changes[..shown].iter().map(|line| format!("- {line}")));
+        lines.extend(
+            (shown < changes.len()).then(|| format!("… and {} more, which --wide lists.", changes.len() - shown)),
+        );
         lines.push(String::new());
     }
     for dismissal in response.dismissals.iter().filter(|_| is_wide) {

@@ -1,9 +1,13 @@
 //! `drydock check`: what fails here, and what would fail on AWS.
 
+mod base;
+pub(crate) mod change;
 mod fields;
 mod formats;
+mod markdown;
 mod offline;
 mod path;
+mod rehearsal;
 mod sarif;
 mod summary;
 #[cfg(test)]
@@ -12,6 +16,8 @@ mod tests;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+pub use base::{Base, Files};
+pub use change::Transition;
 use clap::{Args, Subcommand};
 use drydock_check::dismissal;
 use drydock_check::offline::Outside;
@@ -22,14 +28,15 @@ use drydock_client::ids;
 use drydock_client::output::Screen;
 use drydock_client::output::reminder::Reminder;
 use drydock_proto::control::{
-    CheckRequest, CheckResponse, DismissFindingRequest, Dismissal, Finding, RestoreFindingRequest,
+    CheckRequest, CheckResponse, Consequence, DismissFindingRequest, Dismissal, Finding, RestoreFindingRequest,
 };
 use drydock_words::findings::{counts, is_failure};
 use drydock_words::short::times;
 pub use formats::painted;
 use formats::{ReportFormat, Style};
 use offline::Templates;
-pub use offline::{check_stack_name, examine_templates, note_matched_files};
+pub use offline::{Version, check_stack_name, examine_change, examine_templates, note_matched_files};
+pub(crate) use offline::{now, stack_of};
 use summary::{Demand, Summary};
 use tonic::Code;
 
@@ -62,15 +69,43 @@ pub struct Arguments {
     /// The format of the report [default: text, or the format of --output].
     #[arg(long, value_enum)]
     format: Option<ReportFormat>,
-    /// Also exits with 4 in this case.
-    #[arg(long, value_enum, value_name = "OUTCOME")]
-    fail_on: Option<FailOn>,
+    /// Checks the update from an earlier version too: a git revision, or a file or folder in place of the last path. Findings that the
+    /// earlier version already has don't fail the check.
+    #[arg(long, value_name = "REF", conflicts_with_all = ["service", "task"])]
+    against: Option<String>,
+    /// Exits with 4 only for failures with these consequences [default: all]. `incomplete` adds an incomplete check.
+    #[arg(long, value_enum, value_name = "OUTCOME", value_delimiter = ',')]
+    fail_on: Vec<FailOn>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 enum FailOn {
-    /// A service's permissions or network are undecided, a declared service is absent, or there is no service.
+    /// A service's permissions or network are undecided, a declared service is absent, there is no service, or a part of an update
+    /// wasn't checked.
     Incomplete,
+    /// AWS refuses a request, so the deployment fails.
+    Refused,
+    /// Tasks don't start or keep being replaced, or the deployment hangs.
+    NeverSteady,
+    /// An update takes data away from the application.
+    LosesData,
+    /// Clients' requests fail.
+    Downtime,
+    /// The stack deploys, but a part of it doesn't work.
+    BrokenFeature,
+}
+
+impl FailOn {
+    const fn consequence(self) -> Option<Consequence> {
+        match self {
+            Self::Incomplete => None,
+            Self::Refused => Some(Consequence::Refused),
+            Self::NeverSteady => Some(Consequence::NeverSteady),
+            Self::LosesData => Some(Consequence::LosesData),
+            Self::Downtime => Some(Consequence::Downtime),
+            Self::BrokenFeature => Some(Consequence::BrokenFeature),
+        }
+    }
 }
 
 #[derive(Debug, Subcommand)]
@@ -124,7 +159,7 @@ impl Arguments {
     /// Whether the command examines templates, and so needs no cluster.
     #[must_use]
     pub fn is_offline(&self) -> bool {
-        self.given_templates().is_given() && self.paths().is_empty()
+        (self.given_templates().is_given() || self.against.is_some()) && self.paths().is_empty()
     }
 
     /// The folders and files to check as a project. Those of `-f` count too, unless all of them are templates.
@@ -153,12 +188,30 @@ impl Arguments {
         self.templates.inputs.give_to(stacks)
     }
 
+    /// The value of `--against`.
+    #[must_use]
+    pub fn against(&self) -> Option<&str> {
+        self.against.as_deref()
+    }
+
+    /// Like [`Self::give_inputs`], for the earlier version of the stacks.
+    ///
+    /// # Errors
+    /// A file of parameters is wrong.
+    pub fn give_earlier_inputs(&self, stacks: &mut [Wanted], base: &Base) -> Result<(), Failure> {
+        self.templates.give_earlier_inputs(stacks, base)
+    }
+
     fn demand(&self) -> Demand {
-        match self.fail_on {
-            Some(FailOn::Incomplete) => Demand::AllServices,
-            None if self.paths().is_empty() => Demand::Nothing,
-            None => Demand::AnyService,
+        match self.paths() {
+            _ if self.fail_on.contains(&FailOn::Incomplete) => Demand::AllServices,
+            [] => Demand::Nothing,
+            _ => Demand::AnyService,
         }
+    }
+
+    fn consequences(&self) -> Vec<Consequence> {
+        self.fail_on.iter().filter_map(|outcome| outcome.consequence()).collect()
     }
 
     fn given_templates(&self) -> &Templates {
@@ -179,7 +232,17 @@ pub fn run_offline(context: &Context, arguments: &Arguments) -> Result<(), Failu
         return path::in_templates(path, &offline::deploy(&stacks, account)?, screen);
     }
     let main_file = stacks.last().map(|stack| Path::new(&stack.file));
-    report(arguments, examine_templates(&stacks, account, None, &Outside::default())?, main_file, screen)
+    let outside = &Outside::default();
+    let Some(name) = arguments.against() else {
+        return report(arguments, examine_templates(&stacks, account, None, outside)?, main_file, screen);
+    };
+    let base = templates.base(name)?;
+    let mut transition = Transition::default();
+    let earlier = templates.read_earlier(context, &stacks, &base, &mut transition)?;
+    let versions = [Version { stacks: &earlier, outside }, Version { stacks: &stacks, outside }];
+    let mut response = examine_change(versions, account, None, &base, &mut transition)?;
+    transition.conclude(name, &mut response);
+    report(arguments, response, main_file, screen)
 }
 
 /// Runs the command on a cluster.
@@ -252,7 +315,12 @@ pub fn report(
     let summary = Summary { response: &response, demand: arguments.demand() };
     let is_of_files = arguments.templates.is_given() || !arguments.paths.is_empty();
     let style = Style { format: arguments.format, is_of_files, fallback_file };
-    conclude(formats::show(summary, style, screen), summary.fails())
+    let printed = formats::show(summary, style, screen);
+    let fails = summary.fails(&arguments.consequences());
+    if !fails && response.findings.iter().any(is_failure) {
+        screen.note("note: --fail-on selects none of these failures, so the exit code is 0.");
+    }
+    conclude(printed, fails)
 }
 
 /// A reader who closes the output early, as `head` does, still gets the verdict as the exit code.

@@ -15,7 +15,7 @@ use drydock_kit::resources::entries;
 use drydock_proto::control::{CheckResponse, Coverage, FindingResource};
 use drydock_words::defaults::{DEFAULT_ACCOUNT, DEFAULT_REGION};
 
-use super::fields;
+use super::{Base, Files, Transition, fields};
 use crate::stack::assembly;
 use crate::stack::source::{self, StackInputs, Wanted, wrong};
 
@@ -66,6 +66,7 @@ fn is_of_project(path: &Path) -> bool {
 /// The stacks of one region of an account.
 struct Environment {
     deployment: Deployment,
+    stacks: Vec<Stack>,
     /// The template of each stack, by the stack's name.
     files: BTreeMap<String, String>,
 }
@@ -88,7 +89,9 @@ impl Templates {
         let mut all = match &self.cdk {
             Some(folder) => assembly::read_templates(context, folder, self.stack.as_deref())?,
             None if self.files.is_empty() => {
-                return Err(Failure::Usage("parameters, tags and --account-id need a path, -f or --cdk".to_owned()));
+                return Err(Failure::Usage(
+                    "parameters, tags, --account-id and --against need a path, -f or --cdk".to_owned(),
+                ));
             }
             None => Vec::new(),
         };
@@ -112,6 +115,45 @@ impl Templates {
         }
         self.inputs.give_to(&mut all)?;
         Ok(all)
+    }
+
+    pub(super) fn base(&self, name: &str) -> Result<Base, Failure> {
+        let checked = self.cdk.as_ref().map_or(&self.files[..], std::slice::from_ref);
+        Base::open(name, checked, Files::Templates(checked))
+    }
+
+    /// The earlier versions of the `current` stacks. One that is missing or broken is noted in the transition.
+    pub(super) fn read_earlier(
+        &self,
+        context: &Context,
+        current: &[Wanted],
+        base: &Base,
+        transition: &mut Transition,
+    ) -> Result<Vec<Wanted>, Failure> {
+        let mut all = Vec::new();
+        if let Some(folder) = &self.cdk {
+            let advice = "Give the app's folder as a path, so that both versions are synthesized";
+            let earlier = base.counterpart(folder).map_err(|reason| Failure::Usage(format!("{reason}. {advice}")))?;
+            // A stack that `--stack` names may be new.
+            all = assembly::read_templates(context, &earlier, None)?;
+        }
+        for (file, wanted) in self.files.iter().zip(current) {
+            let read = |earlier: PathBuf| {
+                Wanted::new(context.clone(), wanted.name.clone(), &earlier)
+                    .map_err(|error| base.readable(&error.to_string()))
+            };
+            match base.counterpart(file).and_then(read) {
+                Ok(earlier) => all.push(earlier),
+                Err(reason) => transition.skip(&wanted.name, &reason),
+            }
+        }
+        self.give_earlier_inputs(&mut all, base)?;
+        Ok(all)
+    }
+
+    /// A file of parameters can be part of the change. One that the earlier version lacks is the user's own.
+    pub(super) fn give_earlier_inputs(&self, stacks: &mut [Wanted], base: &Base) -> Result<(), Failure> {
+        self.inputs.give_from(stacks, &|file| base.counterpart(file).unwrap_or_else(|_| file.to_owned()))
     }
 }
 
@@ -150,7 +192,7 @@ pub fn note_matched_files(wanted: &Wanted) {
     }
 }
 
-fn stack_of(wanted: &Wanted) -> Stack {
+pub(crate) fn stack_of(wanted: &Wanted) -> Stack {
     Stack {
         name: wanted.name.clone(),
         template: wanted.body.clone(),
@@ -187,6 +229,67 @@ pub fn examine_templates(
     region: Option<&str>,
     outside: &Outside,
 ) -> Result<CheckResponse, Failure> {
+    deploy_and_examine(all, account, region, outside).map(|(response, ..)| response)
+}
+
+/// One version of a project's templates.
+#[derive(Clone, Copy)]
+pub struct Version<'a> {
+    /// The stacks, in the order of their deployment.
+    pub stacks: &'a [Wanted],
+    /// What is known about the values from outside them.
+    pub outside: &'a Outside,
+}
+
+/// Like [`examine_templates`] for the second version. The update from the first version is added to `transition`.
+///
+/// # Errors
+/// A template of the second version isn't well-formed.
+pub fn examine_change(
+    [earlier, current]: [Version<'_>; 2],
+    account: Option<&str>,
+    region: Option<&str>,
+    base: &Base,
+    transition: &mut Transition,
+) -> Result<CheckResponse, Failure> {
+    let (response, fresh, scope) = deploy_and_examine(current.stacks, account, region, current.outside)?;
+    let stacks: Vec<Stack> = earlier.stacks.iter().map(stack_of).collect();
+    let old = match Deployed::new(earlier.stacks, &stacks, &scope, earlier.outside) {
+        Ok(old) => old,
+        Err(error) => {
+            current.stacks.iter().for_each(|wanted| transition.skip(&wanted.name, &base.readable(&error.to_string())));
+            return Ok(response);
+        }
+    };
+    transition.earlier.append(&mut old.examine().findings);
+    let failed =
+        |error: drydock_kit::AwsError| Failure::Other(format!("the update can't be performed: {}", error.message));
+    for Environment { deployment, stacks, files } in &fresh.0 {
+        let before = old.0.iter().map(|environment| &environment.deployment).find(|one| one.scope == deployment.scope);
+        let empty = || Deployment::new(deployment.scope.clone(), now()).map_err(failed);
+        let before = before.cloned().map_or_else(empty, Ok)?;
+        let mut change = before.update(stacks, deployment, None).map_err(failed)?;
+        for resource in change.resources_mut() {
+            // A nested stack that is gone has no file of its own, and its name starts with its parent's.
+            let of_parent = || files.iter().rfind(|(name, _)| resource.stack.starts_with(*name)).map(|(_, file)| file);
+            resource.file = files.get(&resource.stack).or_else(of_parent).cloned().unwrap_or_default();
+        }
+        transition.change.append(change);
+    }
+    Ok(response)
+}
+
+pub(crate) fn now() -> u64 {
+    words::now().unsigned_abs().saturating_mul(1_000)
+}
+
+/// Also returns the scope of the stacks that have none of their own.
+fn deploy_and_examine(
+    all: &[Wanted],
+    account: Option<&str>,
+    region: Option<&str>,
+    outside: &Outside,
+) -> Result<(CheckResponse, Deployed, Scope), Failure> {
     let stacks: Vec<Stack> = all.iter().map(stack_of).collect();
     let scope = common_scope(&stacks, account, region);
     let deployed = Deployed::new(all, &stacks, &scope, outside)?;
@@ -224,12 +327,11 @@ pub fn examine_templates(
         let Scope { region, account } = &environment.deployment.scope;
         format!("The check assumes the region {region} and the account {account}.{advice}")
     }));
-    Ok(response)
+    Ok((response, deployed, scope))
 }
 
 impl Deployed {
     fn new(all: &[Wanted], stacks: &[Stack], common: &Scope, outside: &Outside) -> Result<Self, Failure> {
-        let now = words::now().unsigned_abs().saturating_mul(1_000);
         let mut environments = BTreeMap::new();
         for (wanted, stack) in all.iter().zip(stacks) {
             let region = wanted.context.client.region().unwrap_or(&common.region);
@@ -239,12 +341,13 @@ impl Deployed {
                 Entry::Occupied(entry) => entry.into_mut(),
                 Entry::Vacant(entry) => {
                     let scope = Scope { region: region.to_owned(), account: account.clone() };
-                    let mut deployment = Deployment::new(scope, now).map_err(refused)?;
+                    let mut deployment = Deployment::new(scope, now()).map_err(refused)?;
                     deployment.learn(outside);
-                    entry.insert(Environment { deployment, files: BTreeMap::new() })
+                    entry.insert(Environment { deployment, stacks: Vec::new(), files: BTreeMap::new() })
                 }
             };
             environment.deployment.deploy(stack).map_err(refused)?;
+            environment.stacks.push(stack.clone());
             for outline in environment.deployment.stacks() {
                 environment
                     .files
@@ -259,7 +362,7 @@ impl Deployed {
     fn examine(&self) -> CheckResponse {
         let mut all = Vec::new();
         let mut coverage = Coverage::default();
-        for Environment { deployment, files } in &self.0 {
+        for Environment { deployment, files, .. } in &self.0 {
             let (mut findings, mut services) = deployment.examine();
             let place = |resource: &mut FindingResource| {
                 resource.file = files.get(&resource.stack).cloned().unwrap_or_default()

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use drydock_proto::control::{Finding, FindingResource, Verdict};
-use drydock_words::findings::{self, describe, in_short, is_failure, label};
+use drydock_words::findings::{self, describe, impact, in_short, label};
 use serde_json::{Value, json};
 
 use super::summary::{Outcome, Summary};
@@ -50,8 +50,8 @@ pub(super) fn fallback_file(given: Option<&Path>) -> PathBuf {
 }
 
 pub(super) fn document(summary: Summary<'_>, fallback_file: &Path) -> Value {
-    let is_alert =
-        |finding: &&Finding| is_failure(finding) || (finding.verdict() == Verdict::Hint && !finding.dismissed);
+    // GitHub closes the alert of a finding that a report lacks, so the preexisting ones are results too.
+    let is_alert = |finding: &&Finding| !finding.dismissed && finding.verdict() != Verdict::NotChecked;
     let (alerts, others): (Vec<&Finding>, Vec<&Finding>) = summary.response.findings.iter().partition(is_alert);
     let mut names: BTreeSet<&str> = alerts.iter().map(|finding| finding.name.as_str()).collect();
     let used = drydock_check::rules().filter(|rule| names.remove(rule.name));
@@ -87,14 +87,16 @@ fn result(finding: &Finding, fallback_file: &str) -> Value {
     json!({
         "ruleId": finding.name,
         "kind": "fail",
-        "level": if is_failure(finding) { "error" } else { "note" },
+        "level": if finding.verdict() == Verdict::Hint { "note" } else { "error" },
         "message": { "text": escaped(&format!("{}{details}", finding.cause)) },
         "locations": [{
             "logicalLocations": finding.resource.iter().map(logical).collect::<Value>(),
             "physicalLocation": { "artifactLocation": { "uri": uri(file) }, "region": { "startLine": line } },
         }],
         "suppressions": [],
-        "properties": { "verdict": label(finding.verdict()) },
+        "properties": {
+            "verdict": label(finding.verdict()), "consequence": impact(finding.consequence()), "preexisting": finding.preexisting,
+        },
     })
 }
 

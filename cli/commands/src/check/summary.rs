@@ -2,9 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use drydock_proto::control::{CheckResponse, Respect, ServiceCoverage};
+use drydock_check::change::is_undecided;
+use drydock_proto::control::{CheckResponse, Consequence, Finding, Respect, ServiceCoverage};
 use drydock_words::findings::{SERVICE, counts, describe, is_failure, printable, shortened};
 use drydock_words::short::times;
+
+use super::change;
 
 const RESPECTS: [(Respect, &str); 3] =
     [(Respect::Configuration, "configuration"), (Respect::Permissions, "permissions"), (Respect::Network, "network")];
@@ -52,7 +55,7 @@ fn has_type(entry: &ServiceCoverage, resource_type: &str) -> bool {
 }
 
 /// `a, b and c`.
-fn listed(items: &[String]) -> String {
+pub(super) fn listed(items: &[String]) -> String {
     match items.split_last() {
         Some((last, others)) if !others.is_empty() => format!("{} and {last}", others.join(", ")),
         _ => items.concat(),
@@ -69,7 +72,9 @@ impl<'a> Summary<'a> {
     }
 
     fn is_incomplete(self) -> bool {
-        self.services().iter().any(is_incomplete) || (self.demand != Demand::Nothing && self.has_judged_nothing())
+        self.services().iter().any(is_incomplete)
+            || self.response.findings.iter().any(is_undecided)
+            || (self.demand != Demand::Nothing && self.has_judged_nothing())
     }
 
     pub(super) fn outcome(self) -> Outcome {
@@ -99,8 +104,25 @@ impl<'a> Summary<'a> {
         }
     }
 
-    pub(super) fn fails(self) -> bool {
-        self.outcome() == Outcome::Failed || self.falls_short()
+    /// No `consequences` means all. A failure whose consequence isn't known may have any of them.
+    pub(super) fn fails(self, consequences: &[Consequence]) -> bool {
+        let is_selected = |finding: &Finding| {
+            let consequence = finding.consequence();
+            consequences.is_empty() || consequence == Consequence::Unspecified || consequences.contains(&consequence)
+        };
+        self.response.findings.iter().any(|finding| is_failure(finding) && is_selected(finding)) || self.falls_short()
+    }
+
+    fn circumstances(self) -> Vec<String> {
+        let mut seen = BTreeSet::new();
+        let assumptions = self.response.coverage.iter().flat_map(|coverage| &coverage.assumptions);
+        let assumptions = assumptions.filter(|sentence| seen.insert(*sentence)).map(|sentence| printable(sentence));
+        assumptions.chain(self.response.comparison.iter().map(change::sentence)).collect()
+    }
+
+    /// What was examined and judged, and under which assumptions.
+    pub(super) fn sentences(self) -> Vec<String> {
+        [vec![self.examined(), self.judged()], self.circumstances()].concat()
     }
 
     /// The missing facts and the assumptions, and then the line with the outcome.
@@ -114,9 +136,7 @@ impl<'a> Summary<'a> {
             lines.insert(0, "Missing facts:".to_owned());
             lines.push(String::new());
         }
-        let mut seen = BTreeSet::new();
-        let assumptions = self.response.coverage.iter().flat_map(|coverage| &coverage.assumptions);
-        lines.extend(assumptions.filter(|sentence| seen.insert(*sentence)).map(|sentence| printable(sentence)));
+        lines.extend(self.circumstances());
         lines.push(format!("{}  {} {}", self.label(), self.examined(), self.judged()));
         lines
     }

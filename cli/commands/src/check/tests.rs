@@ -45,7 +45,7 @@ fn text(response: &CheckResponse) -> String {
 
 /// Whether the check fails without a demand, with paths, and with `--fail-on incomplete`.
 fn fails(response: &CheckResponse) -> [bool; 3] {
-    [Demand::Nothing, Demand::AnyService, Demand::AllServices].map(|demand| Summary { response, demand }.fails())
+    [Demand::Nothing, Demand::AnyService, Demand::AllServices].map(|demand| Summary { response, demand }.fails(&[]))
 }
 
 fn in_unknown_subnets() -> String {

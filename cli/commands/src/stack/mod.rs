@@ -9,6 +9,7 @@ pub mod packaging;
 pub mod progress;
 mod rehearsed_settings;
 pub mod source;
+mod update;
 pub mod uploaded;
 
 use std::path::PathBuf;
@@ -47,7 +48,7 @@ pub enum Verb {
         #[arg(long)]
         skip_unsupported: bool,
     },
-    /// Shows the resources that a deployment would add, change, replace or remove.
+    /// Shows the resources that a deployment would add, change, replace or remove, and warns of rollbacks, lost data and downtime.
     Diff(Source),
     /// Creates or updates a stack, shows its events until the operation has ended, and then its findings.
     ///
@@ -170,6 +171,7 @@ pub async fn diff(stacks: &[Wanted]) -> Result<(), Failure> {
         changes::withdraw(wanted, &proposed).await?;
         shown?;
         changes::note_counts(&wanted.context, &proposed).await?;
+        update::warn(wanted, &proposed).await;
     }
     Ok(())
 }

@@ -417,19 +417,26 @@ impl StackInputs {
 
     /// Gives each stack the tags, and the parameters that it declares. As with `aws cloudformation deploy`, a file may have others too.
     pub(crate) fn give_to(&self, all: &mut [Wanted]) -> Result<(), Failure> {
+        for parameter in &self.parameters {
+            if let Parameter::Value(name, _) = parameter
+                && all.iter().all(|wanted| !wanted.declared.contains(name))
+            {
+                return Err(Failure::Usage(format!("the template has no parameter {name}")));
+            }
+        }
+        self.give_from(all, &Path::to_owned)
+    }
+
+    /// Like [`Self::give_to`], but no parameter has to be declared, and `locate` says where each file is read.
+    pub(crate) fn give_from(&self, all: &mut [Wanted], locate: &dyn Fn(&Path) -> PathBuf) -> Result<(), Failure> {
         let mut values = BTreeMap::new();
         for file in &self.parameter_files {
-            values.extend(parameter_files::read(file)?);
+            values.extend(parameter_files::read(&locate(file))?);
         }
         for parameter in &self.parameters {
             match parameter {
-                Parameter::File(file) => values.extend(parameter_files::read(file)?),
-                Parameter::Value(name, value) if all.iter().any(|wanted| wanted.declared.contains(name)) => {
-                    values.insert(name.clone(), value.clone());
-                }
-                Parameter::Value(name, _) => {
-                    return Err(Failure::Usage(format!("the template has no parameter {name}")));
-                }
+                Parameter::File(file) => values.extend(parameter_files::read(&locate(file))?),
+                Parameter::Value(name, value) => drop(values.insert(name.clone(), value.clone())),
             }
         }
         for wanted in all {

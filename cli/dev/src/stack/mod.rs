@@ -17,6 +17,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
+use drydock_check::change::Change;
 use drydock_client::client::Kind;
 use drydock_client::context::Context;
 use drydock_client::failure::Failure;
@@ -58,6 +59,8 @@ pub struct Site {
     pub facts: Rc<RefCell<ProjectFacts>>,
     /// The root modules that have been applied so far.
     pub roots: Rc<RefCell<Vec<AppliedRoot>>>,
+    /// In the check of a change, what the root modules' updates have done so far.
+    pub change: Option<Rc<RefCell<Change>>>,
 }
 
 impl Site {
@@ -77,6 +80,7 @@ impl Site {
             is_check: false,
             facts: Rc::default(),
             roots: Rc::default(),
+            change: None,
         }
     }
 

@@ -52,7 +52,7 @@ pub(super) fn each_text<'a>(value: &'a Value, path: &mut Vec<&'a str>, visit: &m
 }
 
 /// All texts in a value.
-pub(super) fn texts(value: &Value) -> Vec<&str> {
+pub(crate) fn texts(value: &Value) -> Vec<&str> {
     let mut texts = Vec::new();
     each_text(value, &mut Vec::new(), &mut |_, text| texts.push(text));
     texts

@@ -12,20 +12,24 @@ mod guesses;
 mod keys;
 mod names;
 mod parts;
+mod record;
 mod refusals;
 mod resource;
 mod scope;
 mod services;
 mod stack;
+mod steps;
+mod update;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 pub use doubts::is_modifier;
 pub(crate) use doubts::{Doubts, changed_by_placeholders};
 use drydock_cloudformation::Outline;
 use drydock_kit::{AwsError, Millis, MockKeyring, Query, Scope, State};
 use drydock_proto::control::ServiceCoverage;
-pub(crate) use fitting::may_have_invented_size;
+pub(crate) use fitting::{may_have_invented_size, texts};
 pub use gaps::refusal_findings;
 pub(crate) use gaps::{RULES, UNKNOWN, UNSUPPORTED};
 pub use keys::Outside;
@@ -66,6 +70,10 @@ pub struct Deployment {
     report: Report,
     /// The services that weren't created, and the stacks whose services aren't even known.
     absent: Vec<ServiceCoverage>,
+    /// What an update needs to know about each stack, by the stack's name.
+    records: BTreeMap<String, record::Record>,
+    /// The deployment whose stacks this one updates.
+    earlier: Option<Arc<update::Earlier>>,
 }
 
 impl Deployment {
@@ -85,6 +93,8 @@ impl Deployment {
             secrets: Vec::new(),
             report: Report::default(),
             absent: Vec::new(),
+            records: BTreeMap::new(),
+            earlier: None,
         };
         deployment.set_up()?;
         Ok(deployment)

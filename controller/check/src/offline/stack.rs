@@ -1,12 +1,13 @@
 //! Deploys one stack: compiles its template, and creates its resources in an order in which they succeed if any order does.
 
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use drydock_cloudformation::dry::{self, Creation, Gaps, Mistake};
+use drydock_cloudformation::dry::{self, Gaps, Mistake};
 use drydock_cloudformation::proto::state::PlannedResource;
 use drydock_cloudformation::{Outline, Template};
 use drydock_kit::Origin::{Aws, Given};
-use drydock_kit::resources::{ResourceType, Wave, text};
+use drydock_kit::resources::{Wave, text};
 use drydock_kit::table::Members;
 use drydock_kit::{AwsError, Premise, State};
 use drydock_model::arn::partition;
@@ -15,6 +16,7 @@ use drydock_services::ALL;
 use serde_json::Value;
 
 use super::keys::Origin;
+use super::record::Record;
 use super::refusals::Blame;
 use super::resource::{Premature, Progress};
 use super::{Deployment, Stack, gaps, guesses};
@@ -44,6 +46,9 @@ pub(super) struct StackRun<'a> {
     pub(super) premature: BTreeMap<String, Premature>,
     /// The logical id of each resource that is done, with the state after it.
     pub(super) history: Vec<(String, State)>,
+    pub(super) record: Record,
+    /// The names that the stack has imported so far.
+    imports: RefCell<BTreeSet<String>>,
 }
 
 /// A resource whose dependencies are done. The least comes next.
@@ -74,7 +79,8 @@ pub(super) fn deploy(deployment: &mut Deployment, stack: &Stack, mut nesting: Ne
         }
     }
 
-    let id = stack_id(deployment, &stack.name);
+    let earlier = deployment.earlier.as_ref().and_then(|earlier| earlier.stack(&stack.name));
+    let id = earlier.map_or_else(|| stack_id(deployment, &stack.name), |(outline, _)| outline.id.clone());
     let plan = dry::plan(&mut template, deployment.query(), &deployment.keys(), &id, &parameters);
     let is_compiled = plan.is_ok();
     let plan = plan.unwrap_or_else(|mistake| dry::Plan {
@@ -85,6 +91,7 @@ pub(super) fn deploy(deployment: &mut Deployment, stack: &Stack, mut nesting: Ne
     let mut outline = Outline::new(&stack.name, &id, &template, plan.resources.clone());
     outline.absent_dependencies.retain(|absent| !plan.gaps.guessed.contains_key(&absent.dependency));
 
+    let record = Record::new(&plan.gaps, is_compiled, !nesting.guesses.is_empty());
     let mut run = StackRun {
         deployment,
         stack,
@@ -94,6 +101,8 @@ pub(super) fn deploy(deployment: &mut Deployment, stack: &Stack, mut nesting: Ne
         suspects,
         premature: BTreeMap::new(),
         history: Vec::new(),
+        record,
+        imports: RefCell::default(),
     };
     run.report_mistakes(&template);
     run.create_all(&plan.resources);
@@ -104,6 +113,8 @@ pub(super) fn deploy(deployment: &mut Deployment, stack: &Stack, mut nesting: Ne
             run.deployment.report.add(draft);
         }
     }
+    run.record.imports = run.imports.take();
+    run.deployment.records.insert(stack.name.clone(), run.record);
     run.deployment.stacks.push(run.outline);
     Ok(outputs)
 }
@@ -140,6 +151,7 @@ impl StackRun<'_> {
         message: &str,
         fix: Option<&str>,
     ) {
+        self.record.refusals.insert(resource.logical_id.clone(), (blame, message.to_owned()));
         if blame == Blame::Quota {
             self.deployment.report.add(gaps::above_quota(resource.clone()));
         }
@@ -197,6 +209,7 @@ impl StackRun<'_> {
             (0..resources.len()).filter(|index| awaited[*index] == 0).map(first_turn).collect();
         while let Some(turn) = ready.pop_first() {
             let resource = &resources[turn.index];
+            self.record_properties(resource);
             if self.create(resource, turn.is_last_chance) == Progress::Postponed {
                 ready.insert(Turn { is_last_chance: true, ..turn });
                 continue;
@@ -211,15 +224,6 @@ impl StackRun<'_> {
         }
     }
 
-    pub(super) fn run_handler(
-        &mut self,
-        planned: &PlannedResource,
-        kind: &ResourceType,
-        properties: &Value,
-    ) -> Creation {
-        dry::create(self.deployment, &self.outline.id, &planned.logical_id, kind, properties)
-    }
-
     fn outputs(&mut self, declared: &Members) -> Members {
         let mut outputs = Members::new();
         for (name, output) in declared {
@@ -228,6 +232,7 @@ impl StackRun<'_> {
                     let value = text(&output["Value"]);
                     if let Some(export) = output["Export"]["Name"].as_str() {
                         self.deployment.exports.insert(export.to_owned(), value.clone());
+                        self.record.exports.insert(export.to_owned(), value.clone());
                     }
                     outputs.insert(name.clone(), value.into());
                 }
@@ -247,6 +252,9 @@ impl StackRun<'_> {
         let invent = |origin, name: &str| Value::from(self.deployment.unknowns.invent(origin, name));
         let name = text(argument.get(0).unwrap_or(argument));
         let attribute = text(&argument[1]);
+        if function == "Fn::ImportValue" {
+            self.imports.borrow_mut().insert(name.clone());
+        }
         match (function, self.outline.resources.get(&name)) {
             ("Ref", Some(resource)) => resource.physical_id.as_str().into(),
             ("Ref", None) => invent(Origin::Resource, &name),

@@ -22,8 +22,18 @@ fn changed_properties<'a>(before: &'a Value, after: &'a Value) -> BTreeSet<&'a S
     entries(before).chain(entries(after)).map(|(name, _)| name).filter(|name| before[name] != after[name]).collect()
 }
 
+pub(crate) fn replacing<'a>(
+    kind: &ResourceType,
+    before: &'a Value,
+    after: &'a Value,
+) -> impl Iterator<Item = &'a String> {
+    changed_properties(before, after)
+        .into_iter()
+        .filter(|name| Schema::of(kind.name).replaces(kind, name, before, after))
+}
+
 pub(crate) fn needs_replacement(kind: &ResourceType, before: &Value, after: &Value) -> bool {
-    changed_properties(before, after).into_iter().any(|name| Schema::of(kind.name).replaces(kind, name, before, after))
+    replacing(kind, before, after).next().is_some()
 }
 
 /// A value for users, without functions and without secrets.

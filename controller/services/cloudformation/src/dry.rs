@@ -1,6 +1,8 @@
 //! The steps of a dry run, which deploys a template only to examine the result. It has the compiler, the schemas and the handlers of a
 //! real stack, but it stores no stack, waits for nothing, and carries on after a mistake.
 
+mod updates;
+
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,6 +11,7 @@ use drydock_kit::resources::{Failure, Purpose, ResourceType, Run, Stop, entries,
 use drydock_kit::table::Members;
 use drydock_kit::{AwsError, Outcome, Query, Registry};
 use serde_json::{Value, json};
+pub use updates::{clashing_name, delete, deletion_calls, is_deleted_first, is_exclusive, replace, replacing, update};
 
 use crate::engine::values::{self, Values};
 use crate::engine::{calls, steps};
@@ -150,6 +153,12 @@ pub fn fit(type_name: &str, properties: &Value) -> Result<Value, Misfit> {
     Schema::of(type_name).fit(properties)
 }
 
+/// One property in the type of its schema, or as it is if it doesn't fit.
+#[must_use]
+pub fn convert(type_name: &str, property: &str, value: &Value) -> Value {
+    Schema::of(type_name).fit_property(property, value).unwrap_or_else(|| value.clone())
+}
+
 /// The type with this name, unless it is unknown or a provider's code would have to run.
 #[must_use]
 pub fn resource_type(registry: &Registry, name: &str) -> Option<&'static ResourceType> {
@@ -195,21 +204,42 @@ pub fn create(
     kind: &ResourceType,
     properties: &Value,
 ) -> Creation {
-    let mut resource = StackResource {
-        logical_id: logical_id.to_owned(),
-        r#type: kind.name.to_owned(),
-        properties: properties.to_string(),
-        ..StackResource::default()
-    };
+    let resource = StackResource { logical_id: logical_id.to_owned(), ..StackResource::default() };
+    create_from(services, stack_id, resource, kind, properties)
+}
+
+/// `resource` has a logical id and a serial number.
+fn create_from(
+    services: &mut dyn Services,
+    stack_id: &str,
+    mut resource: StackResource,
+    kind: &ResourceType,
+    properties: &Value,
+) -> Creation {
+    kind.name.clone_into(&mut resource.r#type);
     resource.name = match properties[kind.name_property].as_str() {
         Some(name) if !name.is_empty() => name.to_owned(),
         // AWS leaves the stack's name out of a secret's, and policies rely on that.
         _ if kind.name == "AWS::SecretsManager::Secret" => {
             let name = steps::generated_name(kind, stack_id, &resource, "");
-            format!("{logical_id}-{}", name.rsplit('-').next().unwrap_or_default())
+            format!("{}-{}", resource.logical_id, name.rsplit('-').next().unwrap_or_default())
         }
         _ => steps::generated_name(kind, stack_id, &resource, ""),
     };
+    run_handler(services, stack_id, resource, kind, Purpose::Create, properties)
+}
+
+/// `resource` has the properties from before the step.
+fn run_handler(
+    services: &mut dyn Services,
+    stack_id: &str,
+    mut resource: StackResource,
+    kind: &ResourceType,
+    purpose: Purpose,
+    properties: &Value,
+) -> Creation {
+    let before = if purpose == Purpose::Update { crate::json(&resource.properties) } else { Value::Null };
+    resource.properties = properties.to_string();
     let mut report = values::report(&resource);
     let mut journal: Vec<Call> = Vec::new();
     let refusal = loop {
@@ -222,13 +252,14 @@ pub fn create(
         // A handler builds some requests from the properties that it hasn't used yet.
         report.used.clear();
         let run = Run {
-            purpose: Purpose::Create,
+            purpose,
+            before: &before,
             is_first: journal.is_empty(),
             journal: &look_up,
             report: RefCell::new(report),
             ..values.reading(&resource, properties)
         };
-        let step = kind.deploy(&run);
+        let step = if purpose == Purpose::Delete { (kind.delete)(&run) } else { kind.deploy(&run) };
         report = run.report.into_inner();
         drop(values);
         match step {
@@ -244,7 +275,7 @@ pub fn create(
     };
     let exempt = [kind.name_property, &Schema::of(kind.name).tags];
     let names = entries(properties).map(|(name, _)| name);
-    if refusal.is_none() {
+    if refusal.is_none() && purpose == Purpose::Create {
         resource.ignored =
             names.filter(|name| !report.used.contains(*name) && !exempt.contains(&name.as_str())).cloned().collect();
     }

@@ -52,6 +52,16 @@ pub fn digits(text: &str) -> Option<&str> {
     text.get(start..start + DIGITS).filter(|digits| digits.is_ascii())
 }
 
+/// The placeholders and dynamic references in a text, sorted. Two different texts may be equal on AWS unless they have the same ones.
+#[must_use]
+pub fn unknown_parts(text: &str) -> Vec<&str> {
+    let placeholders = text.match_indices(MARK).filter_map(|(start, _)| digits(&text[start..]));
+    let references = text.split(crate::deferred::REFERENCE).skip(1).filter_map(|rest| rest.split("}}").next());
+    let mut parts: Vec<&str> = placeholders.chain(references).collect();
+    parts.sort_unstable();
+    parts
+}
+
 /// The digits that the first placeholder in a text shares with all others of its source.
 #[must_use]
 pub fn source(text: &str) -> Option<&str> {

@@ -116,6 +116,10 @@ impl Schema {
         self.to_shape(&self.properties, properties)
     }
 
+    pub(crate) fn fit_property(&self, name: &str, value: &Value) -> Option<Value> {
+        self.to_shape(self.properties.get(name)?, value).ok()
+    }
+
     fn to_shape(&self, shape: &Value, value: &Value) -> Result<Value, Misfit> {
         let is_scalar = !value.is_array() && !value.is_object();
         match (shape, value) {

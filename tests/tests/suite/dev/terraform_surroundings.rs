@@ -125,9 +125,9 @@ resource "aws_lb" "web" { subnets = data.aws_subnets.all.ids }
 "#;
 
 /// A project's folder, with a home folder beside it.
-struct Project {
+pub(super) struct Project {
     home: PathBuf,
-    folder: PathBuf,
+    pub(super) folder: PathBuf,
     path: String,
 }
 
@@ -142,7 +142,16 @@ impl Project {
         Ok(project)
     }
 
-    fn run(&self, mut command: Command, code: i32) -> Result<Run> {
+    /// A project for the current version of the provider.
+    pub(super) fn with_opentofu(parent: &Path, stack: &str) -> Result<Self> {
+        let tools = PathBuf::from(drydock_tests::provided("DRYDOCK_TEST_OPENTOFU")?);
+        let mut project = Self::new(parent, &tools.join("plugins"), stack)?;
+        project.path = format!("{}:{}", tools.join("bin").display(), project.path);
+        fs::write(project.folder.join("infra/.opentofu-version"), "")?;
+        Ok(project)
+    }
+
+    pub(super) fn run(&self, mut command: Command, code: i32) -> Result<Run> {
         command.current_dir(&self.folder).env("HOME", &self.home).env("XDG_DATA_HOME", self.home.join("data"));
         let run = Run::of(command.env("PATH", &self.path).env("DOCKER_HOST", "unix:///nonexistent"))?;
         ensure!(run.code == code, "exit code {}: {}{}", run.code, run.stdout, run.stderr);
@@ -150,7 +159,7 @@ impl Project {
     }
 }
 
-async fn cluster() -> Result<Cluster> {
+pub(super) async fn cluster() -> Result<Cluster> {
     Cluster::start(Options { controllers: 1, instances: 1, ..Options::default() }).await
 }
 
@@ -239,11 +248,8 @@ async fn a_check_of_a_folder_names_each_of_several_mistakes() -> Result<()> {
 #[tokio::test]
 #[ignore = "full; needs opentofu"]
 async fn the_current_provider_skips_its_fixed_delays() -> Result<()> {
-    let tools = PathBuf::from(drydock_tests::provided("DRYDOCK_TEST_OPENTOFU")?);
     let cluster = cluster().await?;
-    let mut project = Project::new(cluster.folder(), &tools.join("plugins"), SLOW_RESOURCES)?;
-    project.path = format!("{}:{}", tools.join("bin").display(), project.path);
-    fs::write(project.folder.join("infra/.opentofu-version"), "")?;
+    let project = Project::with_opentofu(cluster.folder(), SLOW_RESOURCES)?;
     fs::write(project.folder.join("drydock.yaml"), "terraform: infra\n")?;
     project.run(cluster.client(&["dev", "--once"]), 0)?;
 

@@ -132,6 +132,14 @@ impl Guesses<'_> {
         sources
     }
 
+    /// Whether a guess decides that a block's resources exist, or reaches one of these arguments.
+    pub(super) fn reach(&self, block: &Block, arguments: &[String]) -> bool {
+        let is_guessed =
+            |inputs: &Inputs| self.choice(inputs).is_some() || self.among(&inputs.sources).any(|one| one.is_guess);
+        self.choice(&block.existence).is_some()
+            || arguments.iter().filter_map(|name| block.arguments.get(name)).any(is_guessed)
+    }
+
     /// The doubts about a block's resources, and about those that they change.
     pub(super) fn doubts(&self, block: &Block, state: &State) -> Vec<DoubtfulResource> {
         let mut reasons: Vec<(&Invention, Vec<Respect>)> = Vec::new();

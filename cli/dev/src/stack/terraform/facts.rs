@@ -163,7 +163,7 @@ impl Run<'_> {
         (blame, note.message.clone())
     }
 
-    fn named(&self, address: &str, type_name: &str, block: Option<&Block>) -> FindingResource {
+    pub(super) fn named(&self, address: &str, type_name: &str, block: Option<&Block>) -> FindingResource {
         let (file, line) =
             block.and_then(own_place).map_or((String::new(), 0), |(file, line)| ((self.shown)(file), line));
         FindingResource {

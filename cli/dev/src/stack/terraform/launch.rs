@@ -5,6 +5,7 @@ use drydock_provider::Settings;
 use tokio::process::Command;
 
 use super::state::State;
+use super::steps::JOURNAL_FILE;
 use super::workspace::{Prepared, Workspace};
 use crate::stack::environment::Purpose;
 use crate::stack::files;
@@ -38,6 +39,7 @@ pub(super) fn command(workspace: &Workspace<'_>, prepared: &Prepared) -> Result<
                 is_check: site.is_check,
                 retries_placeholders: prepared.retries_placeholders,
                 build_lock: site.build_lock.clone(),
+                journal: site.change.is_some().then(|| site.state_folder.join(JOURNAL_FILE)),
             };
             let settings_file = runner.folder.join("proxy.json");
             files::write_json(&settings_file, &settings)?;

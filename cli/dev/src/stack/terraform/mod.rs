@@ -7,7 +7,9 @@ mod launch;
 mod mirror;
 mod report;
 mod state;
+mod steps;
 mod survey;
+mod terms;
 mod terragrunt;
 #[cfg(test)]
 mod tests;
@@ -125,8 +127,9 @@ pub(super) async fn deploy(stack: &Terraform, site: &Site) -> Result<Deployed, F
     } else {
         let is_retry = !applied_file.exists();
         files::remove(&applied_file)?;
+        let earlier_journal = steps::take_journal(site)?;
         let outcome = Box::pin(attempts::apply(&root, &workspace, is_retry)).await?;
-        state = State::read(site)?;
+        let earlier_state = std::mem::replace(&mut state, State::read(site)?);
         let inventions = root.inventions(site).await?;
         let run = facts::Run {
             stack: &site.project,
@@ -139,6 +142,10 @@ pub(super) async fn deploy(stack: &Terraform, site: &Site) -> Result<Deployed, F
             shown: &|file| root.shown(&workspace, file),
             is_complete: matches!(outcome.is_complete, Ok(true)),
         };
+        if let Some(change) = &site.change {
+            let journals = [&earlier_journal, &steps::read_journal(site)?];
+            change.borrow_mut().append(steps::Update { run: &run, earlier: &earlier_state, journals }.change());
+        }
         let facts = run.facts();
         files::write_json(&facts_file, &facts)?;
         facts::add(&mut site.facts.borrow_mut(), facts);

@@ -46,6 +46,8 @@ struct StoredInstance {
     /// In Base64.
     #[serde(default)]
     private: String,
+    #[serde(default)]
+    create_before_destroy: bool,
 }
 
 /// One instance of a managed resource.
@@ -74,13 +76,15 @@ pub(super) struct State {
     pub(super) resources: Vec<Resource>,
     /// Those of data sources too.
     pub(super) types: BTreeSet<String>,
+    /// The addresses of the resources that Terraform replaces before it deletes them.
+    pub(super) created_first: BTreeSet<String>,
     outputs: BTreeMap<String, Output>,
 }
 
 #[cfg(test)]
 impl From<Vec<Resource>> for State {
     fn from(resources: Vec<Resource>) -> Self {
-        Self { resources, types: BTreeSet::new(), outputs: BTreeMap::new() }
+        Self { resources, types: BTreeSet::new(), created_first: BTreeSet::new(), outputs: BTreeMap::new() }
     }
 }
 
@@ -100,19 +104,23 @@ fn without_keys(address: &str) -> String {
 impl From<File> for State {
     fn from(file: File) -> Self {
         let types = file.resources.iter().map(|block| block.r#type.clone()).collect();
-        let mut resources = Vec::new();
+        let (mut resources, mut created_first) = (Vec::new(), BTreeSet::new());
         for block in file.resources.into_iter().filter(|block| block.mode == "managed") {
             let module = block.module.map(|module| module + ".").unwrap_or_default();
             let address = format!("{module}{}.{}", block.r#type, block.name);
-            resources.extend(block.instances.into_iter().map(|instance| Resource {
-                address: instance.index_key.map_or_else(|| address.clone(), |key| format!("{address}[{key}]")),
-                block: without_keys(&address),
-                type_name: block.r#type.clone(),
-                attributes: instance.attributes,
-                note: STANDARD.decode(instance.private).ok().and_then(|private| Note::of(&private)),
-            }));
+            for instance in block.instances {
+                let resource = Resource {
+                    address: instance.index_key.map_or_else(|| address.clone(), |key| format!("{address}[{key}]")),
+                    block: without_keys(&address),
+                    type_name: block.r#type.clone(),
+                    attributes: instance.attributes,
+                    note: STANDARD.decode(instance.private).ok().and_then(|private| Note::of(&private)),
+                };
+                created_first.extend(instance.create_before_destroy.then(|| resource.address.clone()));
+                resources.push(resource);
+            }
         }
-        Self { resources, types, outputs: file.outputs }
+        Self { resources, types, created_first, outputs: file.outputs }
     }
 }
 

@@ -5,7 +5,7 @@ pub(crate) mod calls;
 mod inline;
 pub(crate) mod spelling;
 pub(crate) mod steps;
-mod twins;
+pub(crate) mod twins;
 pub(crate) mod values;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -13,6 +13,7 @@ use drydock_kit::resources::Failure;
 use drydock_kit::resources::{Purpose, Run};
 use serde_json::Value;
 
+use super::values::Values;
 use super::{Round, calls, inline};
 use crate::proto::state::{Stack, StackResource};
 use crate::store::{CLEANING, CLEANING_REVERTED, DELETED, DELETING, ROLLING_BACK};
@@ -29,7 +30,7 @@ const FAMILIES: &[&[&str]] = &[
 ];
 
 /// Types whose operation returns the existing resource, but for which AWS is known to refuse a twin.
-const EXCLUSIVE: &[&str] = &["AWS::ElasticLoadBalancingV2::Listener"];
+pub(crate) const EXCLUSIVE: &[&str] = &["AWS::ElasticLoadBalancingV2::Listener"];
 
 /// Types whose new resource leaves an existing twin to its owner, and so would delete nothing.
 const BORROWING: &[&str] = &["AWS::EC2::SecurityGroupEgress", "AWS::EC2::SecurityGroupIngress"];
@@ -43,6 +44,27 @@ pub(super) struct Declared(RefCell<BTreeMap<String, Owners>>);
 
 fn family(type_name: &str) -> &str {
     FAMILIES.iter().find(|family| family.contains(&type_name)).map_or(type_name, |family| family[0])
+}
+
+/// The digests of the calls that would delete a resource, up to the handler's first wait.
+pub(crate) fn deletion(values: &Values<'_>, resource: &StackResource) -> BTreeSet<String> {
+    let digests = RefCell::new(BTreeSet::new());
+    let kind = resource.kind(Registry::of(values.query.state)).filter(|_| !resource.physical_id.is_empty());
+    // Only its provider knows what a custom resource stands for, so it gets its request as on AWS.
+    if let Some(kind) = kind.filter(|kind| kind.name != custom::GENERIC) {
+        let journal = |operation: &str, request: &Value| {
+            // The state doesn't change here, so a handler that repeats a call until it has had its effect must be stopped.
+            let is_new = digests.borrow_mut().insert(calls::digest(operation, request));
+            is_new.then_some((values.query.now, Ok(Value::Null)))
+        };
+        let properties = json(&resource.properties);
+        drop((kind.delete)(&Run {
+            purpose: Purpose::Delete,
+            journal: &journal,
+            ..values.reading(resource, &properties)
+        }));
+    }
+    digests.into_inner()
 }
 
 impl Round<'_> {
@@ -125,26 +147,8 @@ impl Round<'_> {
         Some(Failure::new(Aws, "AlreadyExists", message))
     }
 
-    /// The digests of the calls that would delete a resource, up to the handler's first wait.
     fn deletion(&self, resource: &StackResource) -> BTreeSet<String> {
-        let digests = RefCell::new(BTreeSet::new());
-        let kind = resource.kind(Registry::of(self.query.state)).filter(|_| !resource.physical_id.is_empty());
-        // Only its provider knows what a custom resource stands for, so it gets its request as on AWS.
-        if let Some(kind) = kind.filter(|kind| kind.name != custom::GENERIC) {
-            let journal = |operation: &str, request: &Value| {
-                // The state doesn't change here, so a handler that repeats a call until it has had its effect must be stopped.
-                let is_new = digests.borrow_mut().insert(calls::digest(operation, request));
-                is_new.then_some((self.query.now, Ok(Value::Null)))
-            };
-            let values = self.values();
-            let properties = json(&resource.properties);
-            drop((kind.delete)(&Run {
-                purpose: Purpose::Delete,
-                journal: &journal,
-                ..values.reading(resource, &properties)
-            }));
-        }
-        digests.into_inner()
+        deletion(&self.values(), resource)
     }
 
     /// Visits the whole tree of nested stacks, because a resource can move between them.

@@ -1,0 +1,56 @@
+//! Which deployments an update starts, and what their courses mean. The command's tests play real courses.
+
+use drydock_check::change::{Course, Pace};
+
+use super::{NEW_REVISION, patched, update, verdicts};
+use crate::support::stack;
+
+const STOPS_FIRST: &str =
+    "Service: { Properties: { DeploymentConfiguration: { MinimumHealthyPercent: 0, MaximumPercent: 100 } } }";
+const NO_ROOM: &str =
+    "Service: { Properties: { DeploymentConfiguration: { MinimumHealthyPercent: 50, MaximumPercent: 100 } } }";
+
+/// The courses of a single task.
+fn course(pace: Pace) -> Course {
+    match (pace.minimum_healthy_percent, pace.maximum_percent) {
+        (Some(0), Some(100)) => Course::Outage,
+        (_, Some(100)) => Course::Stuck,
+        _ if pace.lacks_spare_instance => Course::Stuck,
+        _ => Course::Smooth,
+    }
+}
+
+#[test]
+fn the_course_of_a_deployment_decides_its_finding() {
+    let without_clients = "Service: { Properties: { LoadBalancers: null, HealthCheckGracePeriodSeconds: null } }";
+    let on_instances =
+        "Service: { Properties: { LaunchType: EC2, PlacementConstraints: [{ Type: distinctInstance }] } }";
+    let stuck = "WouldFailOnAws deployment-cannot-finish Service";
+    for (earlier, change, expected) in [
+        (&[][..], &[NEW_REVISION][..], None),
+        (&[NO_ROOM], &[NEW_REVISION], Some(stuck)),
+        (&[NO_ROOM], &["Service: { Properties: { HealthCheckGracePeriodSeconds: 20 } }"], None),
+        (&[NO_ROOM, "Service: { Properties: { DesiredCount: 0 } }"], &[NEW_REVISION], None),
+        (
+            &[NO_ROOM, "Service: { Properties: { DesiredCount: null } }"],
+            &[NEW_REVISION],
+            Some("NotChecked deployment-cannot-finish Service"),
+        ),
+        (&[], &[STOPS_FIRST, NEW_REVISION], Some("WouldFailOnAws update-downtime Service")),
+        (&[STOPS_FIRST], &[NEW_REVISION], Some("Hint update-downtime Service")),
+        (&[without_clients], &[STOPS_FIRST, NEW_REVISION], None),
+        (&[on_instances], &[NEW_REVISION], Some("Hint deployment-cannot-finish Service")),
+    ] {
+        let before = patched(&stack(), earlier);
+        let rollouts = update(&before, &patched(&before, change)).rollouts;
+        let found: Vec<_> = rollouts.iter().filter_map(|rollout| rollout.judge(&mut |pace| Ok(course(pace)))).collect();
+        assert_eq!(verdicts(&found), Vec::from_iter(expected), "{earlier:?} {change:?}");
+    }
+}
+
+#[test]
+fn a_deployment_that_cannot_be_played_is_not_checked() {
+    let rollouts = update(&stack(), &patched(&stack(), &[NEW_REVISION])).rollouts;
+    let found = Vec::from_iter(rollouts[0].judge(&mut |_| Err("No instance fits.".to_owned())));
+    assert_eq!(verdicts(&found), ["NotChecked update-not-checked Service"]);
+}

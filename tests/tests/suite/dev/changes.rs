@@ -1,0 +1,170 @@
+//! `drydock check --against` in a repository, and the same warnings from `stack diff`.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use anyhow::Result;
+use drydock_tests::process::Run;
+use serde_json::Value;
+
+use super::terraform_surroundings::{Project, cluster};
+
+const TEMPLATE: &str = r#"Resources:
+  Orders:
+    Type: AWS::DynamoDB::Table
+    Properties:
+      BillingMode: PAY_PER_REQUEST
+      AttributeDefinitions: [{ AttributeName: customer, AttributeType: S }]
+      KeySchema: [{ AttributeName: customer, KeyType: HASH }]
+  Cluster: { Type: AWS::ECS::Cluster }
+  Definition:
+    Type: AWS::ECS::TaskDefinition
+    Properties: { ContainerDefinitions: [{ Name: app, Image: "nginx:1", Memory: 64 }] }
+  Web:
+    Type: AWS::ECS::Service
+    Properties:
+      Cluster: !Ref Cluster
+      TaskDefinition: !Ref Definition
+      DesiredCount: 1
+      DeploymentConfiguration: { MinimumHealthyPercent: 50, MaximumPercent: 200 }
+"#;
+const MODULE: &str = r#"
+resource "aws_dynamodb_table" "orders" {
+  name         = "orders"
+  billing_mode = "PAY_PER_REQUEST"
+  hash_key     = "customer"
+  attribute {
+    name = "customer"
+    type = "S"
+  }
+}
+resource "aws_ecr_repository" "web" { name = "web" }
+data "aws_subnets" "all" {}
+data "aws_vpc" "main" {}
+resource "aws_security_group" "tasks" {
+  description = "first"
+  vpc_id      = data.aws_vpc.main.id
+}
+resource "aws_lb" "web" { subnets = data.aws_subnets.all.ids }
+resource "aws_lb_target_group" "web" {
+  protocol    = "HTTP"
+  port        = 8001
+  target_type = "ip"
+  vpc_id      = data.aws_vpc.main.id
+}
+resource "aws_lb_listener" "web" {
+  load_balancer_arn = aws_lb.web.arn
+  port              = 80
+  default_action {
+    type             = "forward"
+    target_group_arn = aws_lb_target_group.web.arn
+  }
+}
+resource "aws_ecs_task_definition" "web" {
+  family                   = "web"
+  network_mode             = "awsvpc"
+  requires_compatibilities = ["FARGATE"]
+  cpu                      = 256
+  memory                   = 512
+  container_definitions    = jsonencode([{ name = "web", image = "nginx:1" }])
+}
+resource "aws_ecs_service" "web" {
+  name                       = "web"
+  task_definition            = aws_ecs_task_definition.web.arn
+  launch_type                = "FARGATE"
+  desired_count              = 1
+  deployment_maximum_percent = 200
+  network_configuration {
+    subnets         = data.aws_subnets.all.ids
+    security_groups = [aws_security_group.tasks.id]
+  }
+}
+"#;
+const MOVE: &str = "moved {\n  from = aws_ecr_repository.web\n  to = aws_ecr_repository.site\n}\n";
+
+fn git(folder: &Path, line: &str) -> Result<String> {
+    let settings = ["-c", "user.name=test", "-c", "user.email=test@example.com", "-c", "commit.gpgsign=false"];
+    let mut command = Command::new("git");
+    command.env_remove("GIT_DIR").env_remove("GIT_INDEX_FILE").current_dir(folder);
+    Run::of(command.args(settings).args(line.split(' ')))?.ok()
+}
+
+fn commit(folder: &Path) -> Result<()> {
+    ["init --quiet", "add .", "commit --quiet --no-verify --message=first"]
+        .iter()
+        .try_for_each(|line| git(folder, line).map(drop))
+}
+
+/// The new failures of a report in SARIF, each with its place.
+fn failures(run: &Run) -> Result<Vec<String>> {
+    let report: Value = serde_json::from_str(&run.stdout)?;
+    let all = report["runs"][0]["results"].as_array().into_iter().flatten();
+    let line = |result: &Value| {
+        let place = &result["locations"][0]["physicalLocation"];
+        format!("{} {}:{}", result["ruleId"], place["artifactLocation"]["uri"], place["region"]["startLine"])
+    };
+    let is_new_failure = |result: &&Value| result["level"] == "error" && result["properties"]["preexisting"] == false;
+    let mut lines: Vec<String> = all.filter(is_new_failure).map(|result| line(result).replace('"', "")).collect();
+    lines.sort();
+    Ok(lines)
+}
+
+#[tokio::test]
+#[ignore = "needs git"]
+async fn a_template_is_checked_against_its_revision_and_against_its_deployed_stack() -> Result<()> {
+    let cluster = cluster().await?;
+    let folder = cluster.folder().join("shop");
+    fs::create_dir(&folder)?;
+    fs::write(folder.join("stack.yaml"), TEMPLATE)?;
+    commit(&folder)?;
+    let run = |line: &str, code: i32| {
+        let run = Run::of(cluster.client(&line.split(' ').collect::<Vec<_>>()).current_dir(&folder)).unwrap();
+        assert_eq!(run.code, code, "{line}: {}{}", run.stdout, run.stderr);
+        run
+    };
+    run("stack deploy shop -f stack.yaml", 0);
+    assert!(run("check . --against HEAD", 0).stdout.contains("Against HEAD, the check has found no changed resource."));
+
+    let changed = TEMPLATE.replace("customer", "order").replace("nginx:1", "nginx:2").replace("200", "100");
+    fs::write(folder.join("stack.yaml"), changed)?;
+    run("check .", 0);
+    for form in [".", "-f stack.yaml"] {
+        let found = failures(&run(&format!("check {form} --against HEAD --format sarif"), 4))?;
+        assert_eq!(found, ["data-loss stack.yaml:2", "deployment-cannot-finish stack.yaml:12"], "{form}");
+    }
+    let comment = run("check . --against HEAD --format markdown --fail-on downtime,loses-data", 4).stdout;
+    assert!(comment.starts_with("### Drydock: FAILED") && comment.contains("**loses data**: `data-loss`"), "{comment}");
+    assert!(run("check . --against HEAD --fail-on refused", 0).stderr.contains("--fail-on selects none"));
+    assert!(run("check . --against absent", 2).stderr.contains("no such revision"));
+    assert_eq!(git(&folder, "status --porcelain --ignored")?, " M stack.yaml\n");
+
+    let warnings = run("stack diff shop -f stack.yaml", 0).stderr;
+    assert!(warnings.contains("data-loss") && warnings.contains("deployment-cannot-finish"), "{warnings}");
+    cluster.finish().await
+}
+
+#[tokio::test]
+#[ignore = "full; needs git, opentofu"]
+async fn a_root_module_is_applied_twice_and_only_its_harmful_changes_fail() -> Result<()> {
+    let cluster = cluster().await?;
+    let project = Project::with_opentofu(cluster.folder(), MODULE)?;
+    commit(&project.folder)?;
+    let check = |module: String, code: i32| {
+        fs::write(project.folder.join("infra/main.tf"), module)?;
+        failures(&project.run(cluster.client(&["check", ".", "--against", "HEAD", "--format", "sarif"]), code)?)
+    };
+    let renamed = MODULE.replace("\"aws_ecr_repository\" \"web\"", "\"aws_ecr_repository\" \"site\"");
+    assert_eq!(check(renamed.replace("nginx:1", "nginx:2") + MOVE, 0)?, [""; 0]);
+
+    let mistakes = [("customer", "order"), ("first", "second"), ("8001", "8002"), ("= 200", "= 100")];
+    let expected = [
+        "data-loss infra/main.tf:2",
+        "deployment-cannot-finish infra/main.tf:41",
+        "update-refused infra/main.tf:14",
+        "update-refused infra/main.tf:19",
+    ];
+    let wrong = mistakes.iter().fold(MODULE.to_owned(), |module, (right, wrong)| module.replace(right, wrong));
+    assert_eq!(check(wrong, 4)?, expected);
+    cluster.finish().await
+}
