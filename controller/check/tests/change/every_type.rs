@@ -12,7 +12,8 @@ use super::{deployed, named, update_stacks, verdicts};
 
 const SCHEMAS: &str = include_str!("../../../services/cloudformation/src/schemas.txt");
 /// The supported types whose resources keep data.
-const HOLDERS: [&str; 14] = [
+const HOLDERS: [&str; 15] = [
+    "AWS::DynamoDB::GlobalTable",
     "AWS::DynamoDB::Table",
     "AWS::ECR::Repository",
     "AWS::EFS::FileSystem",
@@ -67,7 +68,8 @@ fn an_ordinary_update_of_every_type_is_not_refused() {
     assert!(change.resources.len() > 150, "{}", change.resources.len());
     let mut failures = change.findings;
     failures.retain(|finding| is_failure(finding) || drydock_check::change::is_undecided(finding));
-    assert_eq!(verdicts(&failures), [""; 0], "{:#?}", Vec::from_iter(failures.iter().map(|one| &one.cause)));
+    // The second version turns this queue into a FIFO queue.
+    assert_eq!(verdicts(&failures), ["WouldFailOnAws data-loss Dead"], "{failures:#?}");
 }
 
 #[test]
