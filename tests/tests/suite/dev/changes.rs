@@ -17,14 +17,13 @@ const TEMPLATE: &str = r#"Resources:
       BillingMode: PAY_PER_REQUEST
       AttributeDefinitions: [{ AttributeName: customer, AttributeType: S }]
       KeySchema: [{ AttributeName: customer, KeyType: HASH }]
-  Cluster: { Type: AWS::ECS::Cluster }
   Definition:
     Type: AWS::ECS::TaskDefinition
     Properties: { ContainerDefinitions: [{ Name: app, Image: "nginx:1", Memory: 64 }] }
   Web:
     Type: AWS::ECS::Service
     Properties:
-      Cluster: !Ref Cluster
+      Cluster: default
       TaskDefinition: !Ref Definition
       DesiredCount: 1
       DeploymentConfiguration: { MinimumHealthyPercent: 50, MaximumPercent: 200 }
@@ -123,7 +122,7 @@ async fn a_template_is_checked_against_its_revision_and_against_its_deployed_sta
         assert_eq!(run.code, code, "{line}: {}{}", run.stdout, run.stderr);
         run
     };
-    run("stack deploy shop -f stack.yaml", 0);
+    run("stack deploy shop -f stack.yaml --timeout 1m", 0);
     assert!(run("check . --against HEAD", 0).stdout.contains("Against HEAD, the check has found no changed resource."));
 
     let changed = TEMPLATE.replace("customer", "order").replace("nginx:1", "nginx:2").replace("200", "100");
@@ -131,7 +130,7 @@ async fn a_template_is_checked_against_its_revision_and_against_its_deployed_sta
     run("check .", 0);
     for form in [".", "-f stack.yaml"] {
         let found = failures(&run(&format!("check {form} --against HEAD --format sarif"), 4))?;
-        assert_eq!(found, ["data-loss stack.yaml:2", "deployment-cannot-finish stack.yaml:12"], "{form}");
+        assert_eq!(found, ["data-loss stack.yaml:2", "deployment-cannot-finish stack.yaml:11"], "{form}");
     }
     let comment = run("check . --against HEAD --format markdown --fail-on downtime,loses-data", 4).stdout;
     assert!(comment.starts_with("### Drydock: FAILED") && comment.contains("**loses data**: `data-loss`"), "{comment}");
@@ -157,7 +156,7 @@ async fn a_root_module_is_applied_twice_and_only_its_harmful_changes_fail() -> R
     let renamed = MODULE.replace("\"aws_ecr_repository\" \"web\"", "\"aws_ecr_repository\" \"site\"");
     assert_eq!(check(renamed.replace("nginx:1", "nginx:2") + MOVE, 0)?, [""; 0]);
 
-    let mistakes = [("customer", "order"), ("first", "second"), ("8001", "8002"), ("= 200", "= 100")];
+    let mistakes = [("customer", "order"), ("first", "second"), ("8001", "8002"), ("= 200", "= 150")];
     let expected = [
         "data-loss infra/main.tf:2",
         "deployment-cannot-finish infra/main.tf:41",
