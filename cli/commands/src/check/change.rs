@@ -42,8 +42,9 @@ impl Transition {
     }
 
     /// Rehearses the deployments, and completes the response for the new version.
-    pub fn conclude(self, base: &str, response: &mut CheckResponse) {
+    pub fn conclude(mut self, base: &str, response: &mut CheckResponse) {
         let resolved_failures = mark_preexisting(&mut response.findings, &self.earlier);
+        self.change.rollouts.retain(|rollout| !response.findings.iter().any(|found| rollout.is_explained_by(found)));
         response.findings.extend(findings(&self.change));
         let changes = self.change.resources;
         response.comparison = Some(Comparison { base: base.to_owned(), changes, resolved_failures });

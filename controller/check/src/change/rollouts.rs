@@ -6,8 +6,9 @@ use serde_json::Value;
 
 use super::traffic::DOWNTIME;
 use super::{ChangeAction, Step, Version};
+use crate::configuration::NO_ROOM;
 use crate::report::doubt;
-use crate::{Consequence, Finding, FindingResource, Rule, Verdict};
+use crate::{Consequence, Finding, FindingResource, Rule, Verdict, is_failure};
 
 pub(super) const STUCK: Rule = Rule {
     name: "deployment-cannot-finish",
@@ -124,6 +125,15 @@ impl Rollout {
                 && (is_distinct || definition.is_some_and(|one| has_fixed_host_port(&one.after.properties))),
             is_guessed: step.is_guessed || number(&service["DesiredCount"]).is_none(),
         })
+    }
+
+    /// Whether a new failure of the new version already says that the service can't deploy.
+    #[must_use]
+    pub fn is_explained_by(&self, finding: &Finding) -> bool {
+        let declaration = |resource: &FindingResource| (resource.stack.clone(), resource.logical_id.clone());
+        finding.name == NO_ROOM.name
+            && is_failure(finding)
+            && finding.resource.as_ref().map(declaration) == Some(declaration(&self.service))
     }
 
     /// The finding about the deployment, if there is one. `rehearse` plays a deployment, or says why it can't.

@@ -10,6 +10,7 @@ mod task_requests;
 
 pub use containers::{first_unprivileged_port, privileged_port};
 pub(crate) use references::image_refusal;
+pub(crate) use services::NO_ROOM;
 
 use crate::{Account, Report, Rule, Unreadable};
 
@@ -23,7 +24,7 @@ pub(crate) const RULES: &[&Rule] = &[
     &services::ZONE_NOT_ENABLED,
     &services::HEALTH_CHECK_PORT,
     &services::SUBNET_TOO_SMALL,
-    &services::NO_ROOM,
+    &NO_ROOM,
     &services::DETACHED_ALTERNATE,
     &services::LONG_TTL,
     &managed_instances::NO_INSTANCE_TYPE,

@@ -39,7 +39,7 @@ pub(super) const SUBNET_TOO_SMALL: Rule = Rule {
     aws_errors: &["InsufficientFreeAddressesInSubnet"],
 };
 
-pub(super) const NO_ROOM: Rule = Rule {
+pub(crate) const NO_ROOM: Rule = Rule {
     name: "deployment-has-no-room",
     meaning: "A deployment's percentages allow neither stopping an old task nor starting a new one.",
     consequence: Consequence::NeverSteady,

@@ -5,6 +5,7 @@
 //! gap is only *not checked*.
 
 mod balancers;
+mod branches;
 mod doubts;
 mod fitting;
 mod gaps;

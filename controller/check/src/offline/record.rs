@@ -1,6 +1,7 @@
 //! What a deployment remembers about a stack, so that two versions of the stack can be compared.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use drydock_cloudformation::dry::{self, Gaps, Guess};
 use drydock_cloudformation::proto::state::PlannedResource;
@@ -8,6 +9,7 @@ use drydock_kit::resources::{Failure, entries};
 use drydock_services::ALL;
 use serde_json::Value;
 
+use super::branches::Branches;
 use super::refusals::Blame;
 use super::stack::StackRun;
 
@@ -26,6 +28,7 @@ pub(super) struct Record {
     /// The resources that the template declares, but that have a mistake.
     pub(super) broken: BTreeSet<String>,
     pub(super) is_compiled: bool,
+    pub(super) branches: Arc<Branches>,
     guesses: BTreeMap<String, Vec<Guess>>,
     /// A macro, or a guess of the parent stack, may change anything.
     is_guessed: bool,

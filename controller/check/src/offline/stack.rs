@@ -15,6 +15,7 @@ use drydock_model::ids;
 use drydock_services::ALL;
 use serde_json::Value;
 
+use super::branches::Branches;
 use super::keys::Origin;
 use super::record::Record;
 use super::refusals::Blame;
@@ -114,6 +115,7 @@ pub(super) fn deploy(deployment: &mut Deployment, stack: &Stack, mut nesting: Ne
         }
     }
     run.record.imports = run.imports.take();
+    run.record.branches = Branches::new(template.root, &run.gaps, &parameters).into();
     run.deployment.records.insert(stack.name.clone(), run.record);
     run.deployment.stacks.push(run.outline);
     Ok(outputs)
@@ -125,11 +127,17 @@ fn stack_id(deployment: &Deployment, name: &str) -> String {
     format!("arn:{}:cloudformation:{}:{}:stack/{name}/{uuid}", partition(&scope.region), scope.region, scope.account)
 }
 
+impl Deployment {
+    /// A stack, as a finding names it.
+    pub(super) fn itself(&self, outline: &Outline) -> FindingResource {
+        let resource = self.account().resource(NESTED_STACK, &outline.id, &outline.name);
+        FindingResource { stack: outline.name.clone(), ..resource }
+    }
+}
+
 impl StackRun<'_> {
-    /// The stack, as a finding names it.
     pub(super) fn itself(&self) -> FindingResource {
-        let resource = self.deployment.account().resource(NESTED_STACK, &self.outline.id, &self.outline.name);
-        FindingResource { stack: self.outline.name.clone(), ..resource }
+        self.deployment.itself(&self.outline)
     }
 
     /// One of its resources, as a finding names it.

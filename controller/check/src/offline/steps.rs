@@ -10,6 +10,7 @@ use drydock_services::ALL;
 use serde_json::Value;
 
 use super::Deployment;
+use super::branches::hidden_changes;
 use super::record::{Difference, Record};
 use super::refusals::Blame;
 use super::stack::NESTED_STACK;
@@ -73,19 +74,30 @@ impl<'a> Versions<'a> {
             let Some(record) = self.updated.records.get(&outline.name) else { continue };
             let (old, new) = (self.old(&outline.name), Side { outline, record });
             if old.is_some_and(|old| !old.record.is_compiled) {
-                let stack = self.updated.account().resource(NESTED_STACK, &outline.id, &outline.name);
-                let stack = crate::FindingResource { stack: outline.name.clone(), ..stack };
                 report.add(change::not_checked(
-                    stack,
+                    self.updated.itself(outline),
                     "The earlier template has a mistake that keeps it from being deployed.",
                 ));
             } else if record.is_compiled {
                 self.add_declared(old, new, &mut steps, report);
                 self.add_removed(old, new, &mut steps, report);
+                old.into_iter().for_each(|old| self.examine_branches([old, new], report));
             }
         }
         self.examine_twins(&steps, report);
         steps
+    }
+
+    fn examine_branches(&self, sides: [Side<'_>; 2], report: &mut Report) {
+        let versions = sides.map(|side| {
+            (&*side.record.branches, side.outline.planned.iter().map(|one| one.logical_id.as_str()).collect())
+        });
+        for (unknown, logical_ids) in hidden_changes(versions) {
+            let cause =
+                format!("The change of {} depends on {unknown}, whose value isn't known.", logical_ids.join(", "));
+            let draft = change::not_checked(self.updated.itself(sides[1].outline), cause);
+            report.add(draft.fix("Give the deployed values of the parameters with -p or --parameter-file."));
+        }
     }
 
     fn add_declared(&self, old: Option<Side<'_>>, new: Side<'_>, steps: &mut Vec<Step>, report: &mut Report) {
@@ -128,11 +140,16 @@ impl<'a> Versions<'a> {
             Difference::InPlace(causes) => (ChangeAction::Update, causes),
             Difference::Replacing(causes) => (ChangeAction::Replace, causes),
         };
-        let may_be_same =
-            |name: &String| may_be_equal(&before.properties[name].to_string(), &after.properties[name].to_string());
+        let new_defaults = new.record.branches.new_defaults(&old.record.branches);
+        let may_be_same = |name: &String| {
+            may_be_equal(&before.properties[name].to_string(), &after.properties[name].to_string())
+                || new.record.branches.mentions(&planned.logical_id, name, &new_defaults)
+        };
         // One certain cause is enough for a replacement, but an update may be refused for any of its changes.
         let rests_on_unknowns = match action {
-            ChangeAction::Replace => causes.iter().all(may_be_same),
+            ChangeAction::Replace => {
+                causes.iter().all(|name| may_be_same(name) || dry::may_replace(&planned.r#type, name))
+            }
             _ => causes.iter().any(may_be_same),
         };
         let policy = policy(planned, "UpdateReplacePolicy");
@@ -154,7 +171,9 @@ impl<'a> Versions<'a> {
         for planned in &old.outline.planned {
             let logical_id = &planned.logical_id;
             if !declared.contains(logical_id) && !new.record.broken.contains(logical_id) {
-                let is_guessed = new.record.is_guessed(logical_id, &[]);
+                let branches = &new.record.branches;
+                let is_guessed = new.record.is_guessed(logical_id, &[])
+                    || branches.is_switched(logical_id, &branches.new_defaults(&old.record.branches));
                 self.add_removal(old, planned, Fate::Deleted, is_guessed, steps, report);
             }
         }
@@ -261,6 +280,9 @@ fn examine_declaration(step: &Step, earlier: Option<&PlannedResource>, report: &
     let Some(earlier) = earlier else { return };
     let kind = dry::resource_type(&ALL, &step.type_name);
     let clash = kind.and_then(|kind| dry::clashing_name(kind, &step.before.properties, &step.after.properties));
+    let may_replace =
+        |name: &&str| if kind.is_some() { dry::may_replace(&step.type_name, name) } else { *name != "Tags" };
+    let undecided: Vec<&str> = step.causes.iter().map(String::as_str).filter(may_replace).collect();
     if earlier.r#type != step.type_name {
         let draft = step.refusal("Update of resource type is not permitted").fix("Give the resource a new logical id.");
         step.report(report, draft);
@@ -271,10 +293,10 @@ fn examine_declaration(step: &Step, earlier: Option<&PlannedResource>, report: &
             .evidence(format!("The change of {causes} needs a new resource."))
             .fix(format!("Keep the earlier {causes}, or give the resource another name."));
         step.report(report, draft);
-    } else if kind.is_none() && holds_data(&step.type_name) && step.causes != ["Tags"] {
+    } else if step.action == ChangeAction::Update && holds_data(&step.type_name) && !undecided.is_empty() {
         let cause = format!(
             "Drydock doesn't know whether the change of {} replaces {}, which holds data.",
-            step.causes.join(" and "),
+            undecided.join(" and "),
             describe(&step.resource)
         );
         report.add(change::not_checked(step.resource.clone(), cause));

@@ -15,10 +15,10 @@ use super::record::{Difference, Record};
 use super::stack::StackRun;
 use super::steps::Versions;
 use super::{Deployment, Names, Stack};
+use crate::Report;
 use crate::change::{Change, EXPORT_IN_USE, may_be_equal};
 use crate::locate::locate_resources;
 use crate::report::doubt;
-use crate::{FindingResource, Report};
 
 /// The stacks before an update, by their names.
 pub(super) struct Earlier(BTreeMap<String, (Outline, Record)>);
@@ -109,8 +109,7 @@ impl Deployment {
             let checked = earlier.stacks().filter(imports).map(|(other, _)| other.name.as_str());
             let known = importers.and_then(|all| all.get(name)).into_iter().flatten().map(String::as_str);
             let users = Vec::from_iter(checked.chain(known).collect::<BTreeSet<_>>()).join(" and ");
-            let stack = self.account().resource(super::stack::NESTED_STACK, &outline.id, &outline.name);
-            let stack = FindingResource { stack: outline.name.clone(), ..stack };
+            let stack = self.itself(outline);
             let fix = "Keep the export as it is until no deployed stack imports it.";
             if !users.is_empty() {
                 let mut draft = EXPORT_IN_USE

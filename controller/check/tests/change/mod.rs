@@ -287,6 +287,75 @@ fn an_unknown_value_causes_neither_a_failure_nor_a_pass() {
 }
 
 #[test]
+fn a_change_that_an_unknown_value_hides_is_not_checked() {
+    let mut base = stack();
+    base["Parameters"] = json!({ "Stage": { "Type": "String" } });
+    base["Conditions"] = json!({ "IsLive": { "Fn::Equals": [{ "Ref": "Stage" }, "live"] } });
+    base["Mappings"] = json!({ "Stages": { "live": { "Name": "shop", "Other": "a" } } });
+    let name = |value: &str| format!("Database: {{ Properties: {{ DBName: {value} }} }}");
+    let hidden = |before: &Value, after: &Value| -> Vec<String> {
+        let found = update(before, after).findings.into_iter();
+        found.filter(|finding| finding.name == "update-not-checked").map(|finding| finding.cause).collect()
+    };
+    let cause = |unknown: &str| [format!("The change of Database depends on the {unknown}, whose value isn't known.")];
+    let storage = "Database: { Properties: { AllocatedStorage: '50' } }";
+
+    let chosen = patched(&base, &[DATABASE, &name("!If [IsLive, shop, test]")]);
+    assert_eq!(hidden(&chosen, &patched(&chosen, &[&name("!If [IsLive, store, test]")])), cause("condition IsLive"));
+    assert_eq!(
+        hidden(&chosen, &chosen.to_string().replace("\"live\"]", "\"prod\"]").parse().unwrap()),
+        cause("condition IsLive")
+    );
+    assert_eq!(hidden(&chosen, &patched(&chosen, &[storage])), [""; 0]);
+
+    let absent = patched(&base, &[DATABASE, "Database: { Condition: IsLive }"]);
+    assert_eq!(hidden(&absent, &patched(&absent, &[&name("store")])), cause("condition IsLive"));
+    assert_eq!(hidden(&absent, &base), cause("condition IsLive"));
+    assert_eq!(hidden(&base, &absent), [""; 0]);
+
+    let mapped = patched(&base, &[DATABASE, &name("!FindInMap [Stages, !Ref Stage, Name]")]);
+    for (key, expected) in [("Name", &cause("parameter Stage")[..]), ("Other", &[])] {
+        let mut after = mapped.clone();
+        after["Mappings"]["Stages"]["live"][key] = "store".into();
+        assert_eq!(hidden(&mapped, &after), expected);
+    }
+}
+
+#[test]
+fn a_step_that_aws_may_not_take_is_not_checked() {
+    let before = json!({
+        "Parameters": { "Name": { "Type": "String", "Default": "shop" } },
+        "Conditions": { "IsShop": { "Fn::Equals": [{ "Ref": "Name" }, "shop"] }, "HasOrders": { "Condition": "IsShop" } },
+        "Resources": {},
+    });
+    let name = "Database: { Properties: { DBName: !Sub '${Name}1' } }";
+    let before = patched(&before, &[DATABASE, name, TABLE, "Orders: { Condition: HasOrders }"]);
+    let mut after = before.clone();
+    after["Parameters"]["Name"]["Default"] = "store".into();
+    assert_eq!(
+        verdicts(&update(&before, &after).findings),
+        ["NotChecked data-loss Orders", "NotChecked data-loss Database"]
+    );
+    let given = |name: &str| [Stack { parameters: [("Name".into(), name.into())].into(), ..named("shop", &before) }];
+    assert_eq!(update_stacks(&given("shop"), &given("store")).findings.iter().filter(|one| is_failure(one)).count(), 2);
+
+    let block =
+        "Block: { Type: AWS::EC2::VPCCidrBlock, Properties: { VpcId: !Ref Vpc, AmazonProvidedIpv6CidrBlock: true } }
+Spare: { Type: AWS::EC2::Subnet, DependsOn: Block, Properties: { VpcId: !Ref Vpc, CidrBlock: 10.145.9.0/24 } }";
+    let ipv6 =
+        "Spare: { Properties: { Ipv6CidrBlock: !Select [0, !Cidr [!Select [0, !GetAtt Vpc.Ipv6CidrBlocks], 2, 64]] } }";
+    assert_updates(&[
+        (&[block], &[ipv6], &["NotChecked update-refused Spare"]),
+        (
+            &[DATABASE],
+            &["Database: { Properties: { AvailabilityZone: us-east-1b } }"],
+            &["NotChecked update-not-checked Database"],
+        ),
+        (&[DATABASE], &["Database: { Properties: { BackupRetentionPeriod: 14 } }"], &[]),
+    ]);
+}
+
+#[test]
 fn a_mistake_of_the_new_version_is_not_blamed_on_the_update() {
     assert_updates(&[
         (&[], &["Definition: { Properties: { Memory: '8192' } }"], &[]),

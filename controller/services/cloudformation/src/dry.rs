@@ -11,7 +11,9 @@ use drydock_kit::resources::{Failure, Purpose, ResourceType, Run, Stop, entries,
 use drydock_kit::table::Members;
 use drydock_kit::{AwsError, Outcome, Query, Registry};
 use serde_json::{Value, json};
-pub use updates::{clashing_name, delete, deletion_calls, is_deleted_first, is_exclusive, replace, replacing, update};
+pub use updates::{
+    clashing_name, delete, deletion_calls, is_deleted_first, is_exclusive, may_replace, replace, replacing, update,
+};
 
 use crate::engine::values::{self, Values};
 use crate::engine::{calls, steps};

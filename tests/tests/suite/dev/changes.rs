@@ -26,7 +26,7 @@ const TEMPLATE: &str = r#"Resources:
       Cluster: default
       TaskDefinition: !Ref Definition
       DesiredCount: 1
-      DeploymentConfiguration: { MinimumHealthyPercent: 50, MaximumPercent: 200 }
+      DeploymentConfiguration: { MinimumHealthyPercent: 50, MaximumPercent: 100 }
 "#;
 const MODULE: &str = r#"
 resource "aws_dynamodb_table" "orders" {
@@ -123,11 +123,17 @@ async fn a_template_is_checked_against_its_revision_and_against_its_deployed_sta
         run
     };
     run("stack deploy shop -f stack.yaml --timeout 1m", 0);
-    assert!(run("check . --against HEAD", 0).stdout.contains("Against HEAD, the check has found no changed resource."));
+    // The service's percentages are a mistake already, but it only takes effect with a deployment.
+    run("check .", 4);
+    let report = run("check . --against HEAD", 0).stdout;
+    assert!(
+        report.contains("Preexisting:\n- deployment-has-no-room") && report.contains("no changed resource"),
+        "{report}"
+    );
 
-    let changed = TEMPLATE.replace("customer", "order").replace("nginx:1", "nginx:2").replace("200", "100");
+    let changes = [("customer", "order"), ("nginx:1", "nginx:2")];
+    let changed = changes.iter().fold(TEMPLATE.to_owned(), |template, (old, new)| template.replace(old, new));
     fs::write(folder.join("stack.yaml"), changed)?;
-    run("check .", 0);
     for form in [".", "-f stack.yaml"] {
         let found = failures(&run(&format!("check {form} --against HEAD --format sarif"), 4))?;
         assert_eq!(found, ["data-loss stack.yaml:2", "deployment-cannot-finish stack.yaml:11"], "{form}");
@@ -159,7 +165,7 @@ async fn a_root_module_is_applied_twice_and_only_its_harmful_changes_fail() -> R
     let mistakes = [("customer", "order"), ("first", "second"), ("8001", "8002"), ("= 200", "= 150")];
     let expected = [
         "data-loss infra/main.tf:2",
-        "deployment-cannot-finish infra/main.tf:41",
+        "deployment-has-no-room infra/main.tf:41",
         "update-refused infra/main.tf:14",
         "update-refused infra/main.tf:19",
     ];

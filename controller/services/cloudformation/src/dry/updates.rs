@@ -24,6 +24,28 @@ const DELETED_FIRST: [&str; 9] = [
     "AWS::Logs::SubscriptionFilter",
 ];
 
+/// The schemas' `conditionalCreateOnlyProperties` whose effect Drydock can't decide, and an instance's profile, which only Drydock's
+/// handler can't change. Those that always replace a resource are left out, and so are the routine settings of a DB instance.
+const MAY_REPLACE: [(&str, &str); 7] = [
+    ("AWS::EC2::Instance", "BlockDeviceMappings IamInstanceProfile InstanceType SecurityGroupIds UserData"),
+    ("AWS::EC2::Subnet", "Ipv6CidrBlock"),
+    ("AWS::ECS::Service", "LaunchType"),
+    ("AWS::ElastiCache::CacheCluster", "IpDiscovery PreferredAvailabilityZones"),
+    ("AWS::ElastiCache::ReplicationGroup", "AuthToken NodeGroupConfiguration"),
+    ("AWS::RDS::DBCluster", "Engine GlobalClusterIdentifier MasterUsername"),
+    (
+        "AWS::RDS::DBInstance",
+        "AvailabilityZone DBClusterSnapshotIdentifier Engine PerformanceInsightsKMSKeyId RestoreTime SourceDBClusterIdentifier
+        SourceDBInstanceAutomatedBackupsArn SourceDBInstanceIdentifier SourceDbiResourceId UseLatestRestorableTime",
+    ),
+];
+
+/// Whether AWS replaces a resource for some changes of this property, and updates it in place for others.
+#[must_use]
+pub fn may_replace(type_name: &str, property: &str) -> bool {
+    MAY_REPLACE.iter().any(|(name, all)| *name == type_name && all.split_whitespace().any(|one| one == property))
+}
+
 /// The changed properties that need a new resource.
 #[must_use]
 pub fn replacing(kind: &ResourceType, before: &Value, after: &Value) -> Vec<String> {
