@@ -25,6 +25,16 @@ pub struct Need<'a> {
     pub resource: Needed<'a>,
 }
 
+impl Need<'_> {
+    /// Whether the task starts without the resource. Secrets, files and volumes are prepared for the whole task, but each container
+    /// pulls and logs on its own.
+    #[must_use]
+    pub const fn is_dispensable(&self) -> bool {
+        !self.is_essential
+            && matches!(self.resource, Needed::Image { .. } | Needed::LogGroup { .. } | Needed::LogDriver(_))
+    }
+}
+
 /// The kinds of resources. Any text may contain a placeholder.
 #[derive(Debug, Clone, PartialEq)]
 #[allow(missing_docs, reason = "the variants describe their fields")]

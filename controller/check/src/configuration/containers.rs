@@ -84,8 +84,11 @@ pub fn first_unprivileged_port(definition: &TaskDefinition) -> u16 {
 /// The finding for a container that listens on a privileged port without being root.
 pub fn privileged_port(workload: &Workload<'_>, container: &str, port: u16) -> Draft {
     let cause = format!("Container {container} doesn't run as root, so Fargate doesn't let it listen on port {port}.");
+    let mut containers = workload.definition.container_definitions.iter();
+    let is_dispensable = containers.any(|defined| defined.name() == container && defined.essential == Some(false));
     PRIVILEGED_PORT
         .would_fail(workload.definition_resource.clone(), cause)
+        .leads_to(if is_dispensable { Consequence::BrokenFeature } else { Consequence::NeverSteady })
         .symptom("The server exits with \"bind: Permission denied\", unless its file has CAP_NET_BIND_SERVICE.")
         .fix(format!(
             "Use a port from {FIRST_UNPRIVILEGED_PORT} up, or set {UNPRIVILEGED_PORT_CONTROL} to 0 in systemControls."

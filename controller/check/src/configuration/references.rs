@@ -63,7 +63,10 @@ pub(super) fn examine(account: &Account<'_>, workload: &Workload<'_>, report: &m
             Needed::Image { registry: Registry::Ecr(repository), .. } => references.image(repository),
             _ => None,
         };
-        let Some(draft) = draft else { continue };
+        let Some(mut draft) = draft else { continue };
+        if need.is_dispensable() {
+            draft = draft.leads_to(Consequence::BrokenFeature);
+        }
         let evidence = format!("Container {} of {} needs it.", need.container, describe(&workload.definition_resource));
         report.add(draft.evidence(evidence).affects(&workload.resource));
     }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use drydock_kit::Premise;
 
 use super::rules::UNKNOWN_NETWORK;
-use crate::{Draft, FindingResource, Report, Rule, Verdict, describe};
+use crate::{Consequence, Draft, FindingResource, Report, Rule, Verdict, describe};
 
 /// Rules or endpoints that one fix names. The others are counted.
 const ADDITIONS_MAX: usize = 6;
@@ -14,6 +14,7 @@ const ADDITIONS_MAX: usize = 6;
 pub(crate) struct Fault {
     pub(super) rule: &'static Rule,
     pub(super) verdict: Verdict,
+    consequence: Consequence,
     /// The resource that has to change.
     pub(super) resource: FindingResource,
     /// The same for all connections that one change would repair.
@@ -33,6 +34,7 @@ impl Fault {
         Self {
             rule,
             verdict: Verdict::WouldFailOnAws,
+            consequence: rule.consequence,
             resource: resource.clone(),
             cause: cause.into(),
             evidence: Vec::new(),
@@ -63,6 +65,11 @@ impl Fault {
     /// See [`Draft::rests_on`].
     pub(super) fn rests_on(self, premise: Premise) -> Self {
         Self { premise: Some(premise), ..self }
+    }
+
+    /// Says what happens without the connection that has met the fault. A gap in Drydock's knowledge keeps having no consequence.
+    pub(super) fn leading_to(self, consequence: Consequence) -> Self {
+        if self.is(&UNKNOWN_NETWORK) { self } else { Self { consequence, ..self } }
     }
 
     /// Limits how serious the fault is.
@@ -110,7 +117,8 @@ impl Fault {
     }
 
     pub(super) fn draft(&self) -> Draft {
-        let draft = self.rule.found(self.verdict, self.resource.clone(), &self.cause).fix(self.full_fix());
+        let draft = self.rule.found(self.verdict, self.resource.clone(), &self.cause);
+        let draft = draft.leads_to(self.consequence).fix(self.full_fix());
         let draft = self.premise.iter().cloned().fold(draft, Draft::rests_on);
         self.evidence.iter().fold(draft, Draft::evidence)
     }

@@ -11,6 +11,7 @@ use super::packets::{Protocol, Traffic};
 use super::party::Interface;
 use super::placement::Placement;
 use super::rules::{MISSING_EGRESS, MISSING_INGRESS, NETWORK_ACL};
+use crate::Consequence::BrokenFeature;
 use crate::{Account, Draft, Verdict, Workload};
 
 /// The interface of an `awsvpc` task, in the name of the service, database or cache that the task belongs to.
@@ -59,7 +60,8 @@ pub fn dropped(
     let mut fault = blocks.min_by_key(|fault| !(fault.is(&MISSING_EGRESS) || fault.is(&MISSING_INGRESS)))?;
     fault.verdict = Verdict::FailingHere;
     let client = &sender.party.resource;
-    let draft = fault.draft().symptom("The application's connections time out.").affects(client);
+    let draft =
+        fault.leading_to(BrokenFeature).draft().symptom("The application's connections time out.").affects(client);
     Some(trace.receiver.iter().fold(draft, |draft, receiver| draft.breaks(client, &receiver.party.resource)))
 }
 
@@ -70,5 +72,11 @@ pub fn unresolved(account: &Account<'_>, workload: &Workload<'_>, name: &str) ->
     let vpc_id = Placement::of(model, workload).ok()?.vpc(model)?;
     let zone = model.layout.zones.find(Some(vpc_id), &name.trim_end_matches('.').to_lowercase());
     let fault = model.resolution_fault(model.layout.vpcs.get(vpc_id)?, zone).filter(Fault::blocks)?;
-    Some(fault.draft().symptom("Lookups fail with \"no such host\".").affects(&workload.resource))
+    Some(
+        fault
+            .leading_to(BrokenFeature)
+            .draft()
+            .symptom("Lookups fail with \"no such host\".")
+            .affects(&workload.resource),
+    )
 }

@@ -3,13 +3,16 @@
 use drydock_model::arn::partition;
 use drydock_policy::Context;
 
-use crate::{Account, FindingResource, is_placeholder};
+use crate::{Account, Consequence, FindingResource, is_placeholder};
 
 pub(super) const ASSUME_ROLE: &str = "sts:AssumeRole";
 
 /// Why a call is made, and what users see if it is denied.
 #[derive(Debug)]
 pub(super) struct Purpose {
+    pub(super) consequence: Consequence,
+    /// Replaces the consequence if only the key of an encrypted resource is denied.
+    pub(super) consequence_of_key: Option<Consequence>,
     /// Follows "to", as in `pull an image`.
     pub(super) aim: &'static str,
     pub(super) symptom: &'static str,
@@ -20,8 +23,13 @@ pub(super) struct Purpose {
 }
 
 impl Purpose {
-    pub(super) const fn new(aim: &'static str, symptom: &'static str) -> Self {
-        Self { aim, symptom, managed_policy: None, stopped_reason: None }
+    pub(super) const fn new(consequence: Consequence, aim: &'static str, symptom: &'static str) -> Self {
+        Self { consequence, consequence_of_key: None, aim, symptom, managed_policy: None, stopped_reason: None }
+    }
+
+    /// AWS tests the call when the resource is created, but uses the key only later.
+    pub(super) const fn with_untested_key(self) -> Self {
+        Self { consequence_of_key: Some(Consequence::BrokenFeature), ..self }
     }
 
     pub(super) const fn granted_by(self, path: &'static str) -> Self {
@@ -87,6 +95,8 @@ pub(super) struct Actor {
 pub(super) struct Call {
     pub(super) actor: Actor,
     pub(super) purpose: &'static Purpose,
+    /// That of the purpose, unless the caller's circumstances change it.
+    pub(super) consequence: Consequence,
     pub(super) actions: Vec<String>,
     /// As in [`drydock_policy::Request`].
     pub(super) resource: Option<String>,
@@ -189,7 +199,16 @@ impl Actor {
     /// Like [`Self::calls`], on a resource that isn't known in advance.
     pub(super) fn calls_unknown(&self, purpose: &'static Purpose, actions: &str) -> Call {
         let actions = actions.split(' ').map(str::to_owned).collect();
-        Call { actor: self.clone(), purpose, actions, resource: None, alias: None, stops_task: false, remedy: None }
+        Call {
+            actor: self.clone(),
+            purpose,
+            consequence: purpose.consequence,
+            actions,
+            resource: None,
+            alias: None,
+            stops_task: false,
+            remedy: None,
+        }
     }
 
     /// The role is given by its name or its ARN.
@@ -210,6 +229,10 @@ impl Call {
 
     pub(super) fn or_on(self, alias: String) -> Self {
         Self { alias: Some(alias), ..self }
+    }
+
+    pub(super) fn leading_to(self, consequence: Consequence) -> Self {
+        Self { consequence, ..self }
     }
 
     pub(super) fn optional(self) -> Self {

@@ -13,8 +13,10 @@ use super::call::{Actor, Call, Purpose, regional_arn, s3_arn, universal_keys};
 use super::judge;
 use super::resources::Guard;
 use crate::Account;
+use crate::Consequence::BrokenFeature;
 
 const APPLICATION: Purpose = Purpose::new(
+    BrokenFeature,
     "do its work",
     "The call fails with `AccessDenied`, or with `Unable to locate credentials` if there is no role.",
 );

@@ -79,7 +79,7 @@ pub(super) fn report(account: &Account<'_>, objections: impl Iterator<Item = Obj
         groups.entry(cause).or_default().push(objection);
     }
     for mut group in groups.into_values() {
-        group.sort_by_key(Objection::verdict);
+        group.sort_by_key(|objection| (objection.verdict(), objection.consequence()));
         // A hint joins a failure of the same owner, but must not make another owner count as failing.
         let failures = group.iter().filter(|objection| objection.verdict() <= Verdict::WouldFailOnAws);
         let victims: BTreeSet<String> = failures.map(|objection| objection.call.actor.owner.id.clone()).collect();
@@ -111,7 +111,7 @@ pub(super) fn report_malformed_policies(account: &Account<'_>, report: &mut Repo
 
 fn finding(account: &Account<'_>, worst: &Objection, group: &[Objection]) -> Draft {
     let cause = worst.cause(&list_actions(group));
-    let mut draft = worst.rule().found(worst.verdict(), worst.culprit.clone(), cause);
+    let mut draft = worst.rule().found(worst.verdict(), worst.culprit.clone(), cause).leads_to(worst.consequence());
     let is_checked = worst.verdict() != Verdict::NotChecked;
     if is_checked {
         draft = draft.fix(fix(account, worst, group));
@@ -174,6 +174,16 @@ impl Objection {
             Necessity::Observed { is_refused: false } | Necessity::Required => Verdict::WouldFailOnAws,
             Necessity::Optional => Verdict::Hint,
             Necessity::Possible(_) => Verdict::NotChecked,
+        }
+    }
+
+    fn consequence(&self) -> Consequence {
+        match (&self.problem, self.call.purpose.consequence_of_key) {
+            (Problem::UnknownRole | Problem::UnknownInstanceRole | Problem::RefusedOnlyHere, _) => {
+                Consequence::Unspecified
+            }
+            (_, Some(consequence)) if self.action.starts_with("kms:") => consequence,
+            _ => self.call.consequence,
         }
     }
 

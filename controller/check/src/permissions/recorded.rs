@@ -87,7 +87,7 @@ fn of_automation(account: &Account<'_>, denial: &Denial, by_owner: &BTreeMap<&st
             && call.resource.as_ref().is_none_or(|arn| *arn == denial.resource)
     })?;
     let actor = Actor { necessity, ..configured.actor.clone() };
-    Some(Call { purpose: configured.purpose, ..repeat(&actor, denial) })
+    Some(Call { purpose: configured.purpose, consequence: configured.consequence, ..repeat(&actor, denial) })
 }
 
 /// Functions and builds run as tasks that are no workloads. A record names only their role, which several of them may share.

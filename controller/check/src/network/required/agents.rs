@@ -10,6 +10,7 @@ use serde_json::Value;
 
 use super::Requirement;
 use super::start::remote_host;
+use crate::Consequence::{BrokenFeature, NeverSteady};
 use crate::network::inventory::{Project, read_functions};
 use crate::network::model::{AwsService, Destination, Model};
 use crate::network::packets::Traffic;
@@ -46,22 +47,25 @@ pub(super) fn instances(model: Model<'_, '_>, placements: &[Placement<'_>]) -> R
                     "*",
                 ),
                 "registers its instances with ECS",
+                NeverSteady,
                 "The instances never join the cluster, and ECS reports \"No Container Instances were found in your cluster\".",
             ),
             (
                 regional(model, "ecs-agent"),
                 "gets its tasks from ECS",
+                NeverSteady,
                 "The instances' agents stay disconnected, so no task is placed.",
             ),
             (
                 regional(model, "ecs-telemetry"),
                 "reports metrics to ECS",
+                BrokenFeature,
                 "ECS gets no metrics and no results of containers' health checks.",
             ),
         ];
-        for (mut service, purpose, symptom) in connections {
+        for (mut service, purpose, consequence, symptom) in connections {
             service.needs_ipv4 = true;
-            let mut requirement = Requirement::new(group, purpose, symptom)
+            let mut requirement = Requirement::new(group, purpose, consequence, symptom)
                 .between(fleet.party.interfaces(), [Destination::Service(service)]);
             requirement.victims.extend(tenants.get(group.id.as_str()).into_iter().flatten().cloned());
             requirements.push(requirement);
@@ -70,9 +74,9 @@ pub(super) fn instances(model: Model<'_, '_>, placements: &[Placement<'_>]) -> R
     Ok(requirements)
 }
 
-/// A connection from inside a task.
+/// A connection from inside a task, which runs without it too.
 fn from_task(placement: &Placement<'_>, destination: Destination, purpose: &str, symptom: &str) -> Requirement {
-    let requirement = Requirement::new(&placement.workload.resource, purpose, symptom);
+    let requirement = Requirement::new(&placement.workload.resource, purpose, BrokenFeature, symptom);
     Requirement { doubt: placement.doubt, ..requirement.between(placement.interfaces(), [destination]) }
 }
 
@@ -129,12 +133,9 @@ pub(super) fn sidecars(model: Model<'_, '_>, placement: &Placement<'_>) -> Vec<R
     if placement.is_fargate() && placement.revision().and_then(service_connect::configuration).is_some() {
         let destination = Destination::Service(regional(model, "ecs-agent"));
         let symptom = "Service Connect's proxy gets no configuration, and never becomes healthy.";
-        requirements.push(from_task(
-            placement,
-            destination,
-            "gets the configuration of Service Connect from ECS",
-            symptom,
-        ));
+        let requirement =
+            from_task(placement, destination, "gets the configuration of Service Connect from ECS", symptom);
+        requirements.push(Requirement { consequence: NeverSteady, ..requirement });
     }
     let logs = placement
         .workload
@@ -171,7 +172,8 @@ pub(super) fn builds(model: Model<'_, '_>, project: &Project) -> Vec<Requirement
     connections.extend(project.variable_types.iter().map(|kind| (store(kind), "reads a secret variable")));
     let symptom = "Builds fail with \"RequestError: send request failed\" after a timeout.";
     let require = |(destination, purpose): (Option<Destination>, &str)| {
-        Requirement::new(&project.party.resource, purpose, symptom).between(project.party.interfaces(), destination)
+        Requirement::new(&project.party.resource, purpose, BrokenFeature, symptom)
+            .between(project.party.interfaces(), destination)
     };
     connections.into_iter().map(require).collect()
 }
@@ -204,7 +206,7 @@ pub(super) fn custom_resources(model: Model<'_, '_>) -> Result<Vec<Requirement>,
     };
     let require = |function: &Arc<Party>| {
         let symptom = "The stack waits until the custom resource times out, and then rolls back.";
-        Requirement::new(&function.resource, "uploads the response of a custom resource to S3", symptom)
+        Requirement::new(&function.resource, "uploads the response of a custom resource to S3", NeverSteady, symptom)
             .between(function.interfaces(), [Destination::Service(regional(model, "s3"))])
     };
     Ok(read_functions(model.account)?.iter().filter(is_provider).map(require).collect())

@@ -13,6 +13,7 @@ use serde::Deserialize;
 use serde_json::json;
 
 use super::Requirement;
+use crate::Consequence::{BrokenFeature, Downtime, NeverSteady};
 use crate::network::fault::{Fault, Faults};
 use crate::network::inventory::{Balancer, Listener, protocols_of};
 use crate::network::model::{Destination, Model, Source};
@@ -35,7 +36,8 @@ pub(crate) fn clients(balancer: &Balancer, listener: &Listener) -> Vec<Requireme
     for &traffic in &listener.traffic {
         for link in &listener.links {
             let purpose = format!("sends requests to {} through a VPC link", describe(resource));
-            let requirement = Requirement::new(&link.api, &purpose, "The API responds with 503 Service Unavailable.");
+            let requirement =
+                Requirement::new(&link.api, &purpose, Downtime, "The API responds with 503 Service Unavailable.");
             let link_on_map = Some([link.api.clone(), resource.clone()]);
             requirements.push(Requirement {
                 traffic,
@@ -53,6 +55,7 @@ pub(crate) fn clients(balancer: &Balancer, listener: &Listener) -> Vec<Requireme
         let requirement = Requirement::new(
             resource,
             &format!("has a listener on {traffic}"),
+            Downtime,
             "Connections to the load balancer time out.",
         );
         requirements.push(Requirement {
@@ -191,17 +194,17 @@ fn requirements(
         };
         let nodes: Vec<Interface> =
             balancer.party.interfaces().into_iter().filter(|node| crosses_zones || shares_zone(node)).collect();
-        let require = |traffic: Traffic, kind: &str, symptom: &str| Requirement {
+        let require = |traffic: Traffic, kind: &str, consequence, symptom: &str| Requirement {
             traffic,
             link: Some([balancer.party.resource.clone(), service.clone()]),
             doubt: placement.doubt.filter(|_| placement.tasks.is_none()),
-            ..Requirement::new(service, &format!("gets {kind} from {name} on {traffic}"), symptom)
+            ..Requirement::new(service, &format!("gets {kind} from {name} on {traffic}"), consequence, symptom)
                 .between(nodes.clone(), [Destination::Interface(receiver.clone())])
         };
-        requirements.push(require(target.health_check(), "health checks", UNHEALTHY));
+        requirements.push(require(target.health_check(), "health checks", NeverSteady, UNHEALTHY));
         for traffic in target.requests().filter(|traffic| preserves_clients || *traffic != target.health_check()) {
             let mut requirement =
-                require(traffic, "requests", "The targets are healthy, but requests to them time out.");
+                require(traffic, "requests", Downtime, "The targets are healthy, but requests to them time out.");
             if preserves_clients {
                 requirement.sources =
                     nodes.iter().map(|node| Source::Forwarded { balancer: node.clone(), is_public }).collect();
@@ -244,7 +247,7 @@ fn examine_target(
     let service = &placement.workload.resource;
     let balancer = &target.balancer.party.resource;
     if let Some(fault) = foreign_group(model, placement, target) {
-        faults.add(fault, |draft| {
+        faults.add(fault.leading_to(NeverSteady), |draft| {
             draft.symptom("ECS can't register the tasks as targets.").affects(service).breaks(balancer, service)
         });
         return Ok(());
@@ -303,6 +306,9 @@ pub(super) fn examine(
             let is_optional = test_listeners.contains(&listener.arn);
             for mut requirement in clients(balancer, listener) {
                 requirement.victims.extend(groups.iter().filter_map(|arn| services.get(arn)).flatten().cloned());
+                if is_optional {
+                    requirement.consequence = BrokenFeature;
+                }
                 for fault in requirement.faults(model) {
                     requirement.report(if is_optional { fault.perhaps_intended() } else { fault }, faults);
                 }

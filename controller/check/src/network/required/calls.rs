@@ -6,6 +6,7 @@ use drydock_state::query::{Mention, mentions};
 use drydock_state::service_connect;
 
 use super::Requirement;
+use crate::Consequence::{BrokenFeature, Downtime};
 use crate::network::callees::{Callee, Callees, Viewpoint};
 use crate::network::fault::{Fault, Faults};
 use crate::network::layout::Subnet;
@@ -76,7 +77,7 @@ pub(crate) fn blocked_calls(
         let (host, port) = mention.endpoint();
         let port = port.map(u32::from);
         let require = |name: &str, destinations: Vec<Destination>| {
-            Requirement::new(caller, &format!("names {name} in {}", mention.source()), SYMPTOM)
+            Requirement::new(caller, &format!("names {name} in {}", mention.source()), BrokenFeature, SYMPTOM)
                 .between(placement.interfaces(), destinations)
         };
         for callee in callees.find(&viewpoint, &host, port).iter().filter(|callee| callee.resource.id != caller.id) {
@@ -100,7 +101,7 @@ fn closed(model: Model<'_, '_>, callee: &Callee, purpose: &str) -> Option<Suspic
         sources: vec![Source::Anybody],
         destinations: callee.destinations.clone(),
         traffic: *traffic,
-        ..Requirement::new(&callee.resource, purpose, "No client can connect.")
+        ..Requirement::new(&callee.resource, purpose, Downtime, "No client can connect.")
     });
     suspect(model, Some(callee), alternatives)
 }

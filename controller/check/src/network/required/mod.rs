@@ -12,7 +12,7 @@ use super::inventory::read_projects;
 use super::model::{Destination, Model, Source};
 use super::packets::Traffic;
 use super::party::Interface;
-use crate::{Draft, FindingResource, Unreadable};
+use crate::{Consequence, Draft, FindingResource, Unreadable};
 
 /// Connections that must work from each of the sources to each of the destinations.
 #[derive(Clone)]
@@ -22,6 +22,7 @@ pub(crate) struct Requirement {
     pub(super) traffic: Traffic,
     /// A sentence that says who needs the connection, and why.
     reason: String,
+    consequence: Consequence,
     symptom: String,
     /// AWS's message, if a task can't start without the connection.
     pub(super) stopped_reason: Option<String>,
@@ -34,12 +35,13 @@ pub(crate) struct Requirement {
 
 impl Requirement {
     /// `purpose` continues a sentence that starts with the victim.
-    fn new(victim: &FindingResource, purpose: &str, symptom: &str) -> Self {
+    fn new(victim: &FindingResource, purpose: &str, consequence: Consequence, symptom: &str) -> Self {
         Self {
             sources: Vec::new(),
             destinations: Vec::new(),
             traffic: Traffic::HTTPS,
             reason: about(victim, purpose),
+            consequence,
             symptom: symptom.to_owned(),
             stopped_reason: None,
             victims: vec![victim.clone()],
@@ -79,6 +81,7 @@ impl Requirement {
 
     fn report(&self, fault: Fault, faults: &mut Faults) {
         let is_decided = fault.is_decided();
+        let fault = fault.leading_to(self.consequence);
         faults.add(fault, |draft| {
             let draft = self.victims.iter().fold(draft, Draft::affects);
             if !is_decided {
@@ -98,7 +101,7 @@ fn judge(model: Model<'_, '_>, requirements: impl IntoIterator<Item = Requiremen
     }
 }
 
-/// The first connection that meets a fault gives the finding its symptom, so the order is that in which AWS would fail.
+/// Among the connections with the worst consequence, the first gives a finding its symptom, so the order is that in which AWS would fail.
 pub(super) fn examine(model: Model<'_, '_>, faults: &mut Faults) -> Result<(), Unreadable> {
     let placements = model.placements()?;
     settings::examine_refusals(model, &placements, faults)?;

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use drydock_kit::Premise;
 use drydock_state::registries;
 
+use crate::Consequence::{BrokenFeature, Refused};
 use crate::network::callees::Callees;
 use crate::network::fault::{Fault, Faults, capitalized};
 use crate::network::layout::{Record, Vpc};
@@ -28,8 +29,8 @@ fn examine_endpoints(model: Model<'_, '_>, vpc: &Vpc, faults: &mut Faults) {
     let mut private_names = BTreeSet::new();
     for endpoint in vpc.endpoints.iter().filter(|endpoint| !endpoint.is_gateway) {
         let resource = &endpoint.party.resource;
-        let mut refuse = |fault, message: &str| {
-            faults.add(fault, |draft| {
+        let mut refuse = |fault: Fault, message: &str| {
+            faults.add(fault.leading_to(Refused), |draft| {
                 draft.symptom(format!("EC2 refuses to create the endpoint with \"{message}\".")).affects(resource)
             });
         };
@@ -76,9 +77,8 @@ pub(super) fn examine_refusals(
                 format!("The file system has two mount targets in {zone}."),
             );
             let symptom = "EFS refuses the second mount target with MountTargetConflict.";
-            faults.add(fault.rests_on(Premise::Zones).fix("Create one mount target in each zone."), |draft| {
-                draft.symptom(symptom)
-            });
+            let fault = fault.rests_on(Premise::Zones).leading_to(Refused).fix("Create one mount target in each zone.");
+            faults.add(fault, |draft| draft.symptom(symptom));
         }
     }
     let inventory = model.inventory()?;
@@ -132,7 +132,9 @@ pub(super) fn examine_zones(
         }
         if let Some(fault) = model.private_dns_fault(vpc) {
             let fault = fault.evidence(format!("The private zone {} has records for this VPC.", zone.resource.name));
-            faults.add(fault, |draft| victims.into_iter().fold(draft.symptom(SYMPTOM), Draft::affects));
+            faults.add(fault.leading_to(BrokenFeature), |draft| {
+                victims.into_iter().fold(draft.symptom(SYMPTOM), Draft::affects)
+            });
         }
     }
     for placement in placements {

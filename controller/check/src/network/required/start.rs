@@ -5,6 +5,7 @@ use drydock_proto::ecs::{LogConfiguration, LogDriver};
 use drydock_proto::secretsmanager::DescribeSecretRequest;
 
 use super::Requirement;
+use crate::Consequence::{BrokenFeature, NeverSteady};
 use crate::is_placeholder;
 use crate::needs::{self, Needed, Registry};
 use crate::network::fault::{Fault, Faults};
@@ -260,6 +261,7 @@ pub(crate) fn requirements(model: Model<'_, '_>, placement: &Placement<'_>) -> V
             }
             let is_lazy = logs_lazily(placement, &need.resource, fetch.traffic);
             let stops_task = !is_lazy && (need.is_essential || fetch.step < Step::Logs);
+            let consequence = if stops_task { NeverSteady } else { BrokenFeature };
             let message = fetch.error.trim_end_matches('.');
             let symptom = match (stops_task, is_lazy) {
                 (true, _) => format!("Tasks stop with \"{message}\"."),
@@ -273,7 +275,8 @@ pub(crate) fn requirements(model: Model<'_, '_>, placement: &Placement<'_>) -> V
                 traffic: fetch.traffic,
                 stopped_reason: stops_task.then_some(fetch.error),
                 doubt: fetch.doubt.or(placement.doubt),
-                ..Requirement::new(&workload.resource, &fetch.purpose, &symptom).between(senders, [fetch.destination])
+                ..Requirement::new(&workload.resource, &fetch.purpose, consequence, &symptom)
+                    .between(senders, [fetch.destination])
             };
             steps.push((fetch.step, requirement));
         }

@@ -6,6 +6,7 @@ use drydock_model::arn::partition;
 use serde::Deserialize;
 use serde_json::json;
 
+use crate::Consequence::Downtime;
 use crate::permissions::call::{Actor, Call, Purpose, regional_arn};
 use crate::{Account, FindingResource, Unreadable};
 
@@ -13,11 +14,13 @@ use crate::{Account, FindingResource, Unreadable};
 const ANY_METHOD: [&str; 7] = ["*", "ANY", "GET", "POST", "PUT", "PATCH", "DELETE"];
 
 const INVOKE: Purpose = Purpose::new(
+    Downtime,
     "serve a route",
     "Requests get `500 Internal Server Error`, and the API's log says `Invalid permissions on Lambda function`.",
 );
 
 const AUTHORIZE: Purpose = Purpose::new(
+    Downtime,
     "authorize requests",
     "Requests get status 500, and the API's log says `Invalid permissions on Lambda function`.",
 );

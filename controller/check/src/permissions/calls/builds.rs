@@ -4,6 +4,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::{PULL_ACTIONS, log_group_arn, on_log_group, read_secret, write_logs};
+use crate::Consequence::{BrokenFeature, Refused};
 use crate::needs::{Registry, registry_of};
 use crate::permissions::call::{Actor, Call, Purpose, regional_arn, s3_arn};
 use crate::{Account, Unreadable};
@@ -12,10 +13,12 @@ const VPC_ACTIONS: &str = "ec2:CreateNetworkInterface ec2:CreateNetworkInterface
     ec2:DescribeDhcpOptions ec2:DescribeNetworkInterfaces ec2:DescribeSecurityGroups ec2:DescribeSubnets ec2:DescribeVpcs";
 
 const TRUST: Purpose =
-    Purpose::new("run builds", "The error is `CodeBuild is not authorized to perform: sts:AssumeRole`.");
-const LOGS: Purpose = Purpose::new("write logs", "Builds fail with `ACCESS_DENIED` before their first command.");
-const PREPARE: Purpose = Purpose::new("prepare a build", "Builds fail in the phase PROVISIONING or DOWNLOAD_SOURCE.");
-const UPLOAD: Purpose = Purpose::new("store artifacts", "Builds fail in the phase UPLOAD_ARTIFACTS.");
+    Purpose::new(Refused, "run builds", "The error is `CodeBuild is not authorized to perform: sts:AssumeRole`.");
+const LOGS: Purpose =
+    Purpose::new(BrokenFeature, "write logs", "Builds fail with `ACCESS_DENIED` before their first command.");
+const PREPARE: Purpose =
+    Purpose::new(BrokenFeature, "prepare a build", "Builds fail in the phase PROVISIONING or DOWNLOAD_SOURCE.");
+const UPLOAD: Purpose = Purpose::new(BrokenFeature, "store artifacts", "Builds fail in the phase UPLOAD_ARTIFACTS.");
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]

@@ -8,6 +8,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::send;
+use crate::Consequence::{BrokenFeature, NeverSteady, Refused};
 use crate::permissions::call::{Actor, Call, Purpose, regional_arn};
 use crate::{Account, Starter, Unreadable, Workload};
 
@@ -15,18 +16,25 @@ const REGISTRATION: &str = "elasticloadbalancing:RegisterTargets elasticloadbala
 const TARGET_READS: &str = "elasticloadbalancing:DescribeTargetGroups elasticloadbalancing:DescribeTargetHealth";
 
 const REGISTER: Purpose = Purpose::new(
+    Refused,
     "register its tasks",
     "The error is `Unable to assume role and validate the specified targetGroupArn`.",
 )
 .granted_by("service-role/AmazonEC2ContainerServiceRole");
-const SHIFT: Purpose = Purpose::new("shift traffic", "Deployments fail, and roll back.")
+const SHIFT: Purpose = Purpose::new(NeverSteady, "shift traffic", "Deployments fail, and roll back.")
     .granted_by("AmazonECSInfrastructureRolePolicyForLoadBalancers");
-const HOOK: Purpose = Purpose::new("run a lifecycle hook", "Deployments fail at the hook, and roll back.");
-const CODEDEPLOY_TRUST: Purpose =
-    Purpose::new("deploy", "The error is `AWS CodeDeploy does not have the permissions required to assume the role`.");
-const DEPLOY: Purpose =
-    Purpose::new("deploy", "Deployments fail because the role `does not give you permission to perform operations`.")
-        .granted_by("AWSCodeDeployRoleForECS");
+const HOOK: Purpose = Purpose::new(NeverSteady, "run a lifecycle hook", "Deployments fail at the hook, and roll back.");
+const CODEDEPLOY_TRUST: Purpose = Purpose::new(
+    Refused,
+    "deploy",
+    "The error is `AWS CodeDeploy does not have the permissions required to assume the role`.",
+);
+const DEPLOY: Purpose = Purpose::new(
+    NeverSteady,
+    "deploy",
+    "Deployments fail because the role `does not give you permission to perform operations`.",
+)
+.granted_by("AWSCodeDeployRoleForECS");
 
 pub(super) fn of_service(account: &Account<'_>, workload: &Workload<'_>) -> Vec<Call> {
     let Starter::Service(service, revision) = workload.starter else { return Vec::new() };
@@ -154,7 +162,7 @@ fn replace_task_set(account: &Account<'_>, actor: &Actor, workload: &Workload<'_
 
 fn of_group(account: &Account<'_>, actor: &Actor, group: &Group) -> Vec<Call> {
     let topics = group.trigger_configurations.iter().flat_map(|trigger| &trigger.trigger_target_arn);
-    let mut calls: Vec<Call> = topics.map(|topic| send(actor, &DEPLOY, topic)).collect();
+    let mut calls: Vec<Call> = topics.map(|topic| send(actor, &DEPLOY, topic).leading_to(BrokenFeature)).collect();
     if group.alarm_configuration["enabled"] == true {
         for name in items(&group.alarm_configuration["alarms"]).iter().filter_map(|alarm| alarm["name"].as_str()) {
             calls.push(actor.calls(

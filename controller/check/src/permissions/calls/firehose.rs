@@ -3,15 +3,20 @@
 use drydock_kit::resources::{entries, items, text};
 use serde_json::Value;
 
+use crate::Consequence::{BrokenFeature, Refused};
 use crate::permissions::call::{Actor, Call, Purpose};
 use crate::{Account, Unreadable};
 
 const START: Purpose =
-    Purpose::new("deliver records", "The stream is refused with `Firehose is unable to assume role`.");
-const SOURCE: Purpose = Purpose::new("read its source", "The stream is refused, or gets no records.");
-const BUCKET: Purpose =
-    Purpose::new("write to its bucket", "Puts succeed, but no object arrives. The error log says `S3.AccessDenied`.");
-const TRANSFORM: Purpose = Purpose::new("transform records", "All records fail with `Lambda.InvokeAccessDenied`.");
+    Purpose::new(Refused, "deliver records", "The stream is refused with `Firehose is unable to assume role`.");
+const SOURCE: Purpose = Purpose::new(Refused, "read its source", "The stream is refused, or gets no records.");
+const BUCKET: Purpose = Purpose::new(
+    BrokenFeature,
+    "write to its bucket",
+    "Puts succeed, but no object arrives. The error log says `S3.AccessDenied`.",
+);
+const TRANSFORM: Purpose =
+    Purpose::new(BrokenFeature, "transform records", "All records fail with `Lambda.InvokeAccessDenied`.");
 
 pub(super) fn of_streams(account: &Account<'_>, calls: &mut Vec<Call>) -> Result<(), Unreadable> {
     for stream in drydock_services::firehose_streams(&account.reader())? {

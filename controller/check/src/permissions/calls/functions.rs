@@ -5,22 +5,24 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::{log_group_arn, send, unknown_action, write_logs};
+use crate::Consequence::{BrokenFeature, Downtime, Refused};
 use crate::permissions::call::{Actor, Call, Caller, Purpose, regional_arn};
 use crate::{Account, FindingResource, Unreadable};
 
 const TRUST: Purpose =
-    Purpose::new("run", "The error is `The role defined for the function cannot be assumed by Lambda`.");
-const LOGS: Purpose = Purpose::new("write logs", "The function runs, but has no logs.");
+    Purpose::new(Refused, "run", "The error is `The role defined for the function cannot be assumed by Lambda`.");
+const LOGS: Purpose = Purpose::new(BrokenFeature, "write logs", "The function runs, but has no logs.");
 const REFUSED: &str =
     "Lambda refuses the setting because the `execution role does not have permissions to call` the action.";
-const VPC: Purpose = Purpose::new("join its VPC", REFUSED).granted_by("service-role/AWSLambdaVPCAccessExecutionRole");
-const DESTINATION: Purpose = Purpose::new("pass on the results of events", REFUSED);
-const POLL: Purpose = Purpose::new(
+const VPC: Purpose =
+    Purpose::new(Refused, "join its VPC", REFUSED).granted_by("service-role/AWSLambdaVPCAccessExecutionRole");
+const DESTINATION: Purpose = Purpose::new(Refused, "pass on the results of events", REFUSED).with_untested_key();
+const POLL: Purpose = Purpose::new(Refused,
     "read its event source",
     "Lambda refuses the mapping because the `execution role does not have permissions to call` the action. If only the key is denied, \
      the messages stay in the queue.",
-);
-const URL: Purpose = Purpose::new("serve its public URL", "The URL responds with `403 Forbidden`.");
+).with_untested_key();
+const URL: Purpose = Purpose::new(Downtime, "serve its public URL", "The URL responds with `403 Forbidden`.");
 
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]

@@ -7,6 +7,7 @@ use drydock_model::ebs::{CREATED_TAG, MANAGED_TAG};
 use drydock_proto::ecs::{Gateway, ResourceManagementType};
 
 use super::instances::role_in_profile;
+use crate::Consequence::{BrokenFeature, NeverSteady};
 use crate::managed::{self, GATEWAY_TYPE, Provider};
 use crate::permissions::call::{Actor, Call, Caller, Purpose, key_arn, regional_arn};
 use crate::{Account, FindingResource, Starter, Unreadable, Workload};
@@ -14,28 +15,31 @@ use crate::{Account, FindingResource, Starter, Unreadable, Workload};
 const VOLUME_POLICY: &str = "service-role/AmazonECSInfrastructureRolePolicyForVolumes";
 const NO_VOLUME: &str = "Tasks stop because their EBS volume can't be attached.";
 
-const VOLUME_TRUST: Purpose = Purpose::new("create a volume", NO_VOLUME)
+const VOLUME_TRUST: Purpose = Purpose::new(NeverSteady, "create a volume", NO_VOLUME)
     .stopping_with("ECS was unable to assume the configured ECS Infrastructure Role '{resource}'.");
-const VOLUME: Purpose = Purpose::new("create a volume", NO_VOLUME)
+const VOLUME: Purpose = Purpose::new(NeverSteady, "create a volume", NO_VOLUME)
     .granted_by(VOLUME_POLICY)
     .stopping_with("UnauthorizedOperation: {denial}");
 const ENCRYPTION: Purpose =
-    Purpose::new("encrypt a volume", NO_VOLUME).stopping_with("AccessDeniedException: {denial}");
-const RELEASE: Purpose = Purpose::new("release a volume", "The volumes of stopped tasks remain, and are still billed.")
-    .granted_by(VOLUME_POLICY);
+    Purpose::new(NeverSteady, "encrypt a volume", NO_VOLUME).stopping_with("AccessDeniedException: {denial}");
+const RELEASE: Purpose =
+    Purpose::new(BrokenFeature, "release a volume", "The volumes of stopped tasks remain, and are still billed.")
+        .granted_by(VOLUME_POLICY);
 const LAUNCH: Purpose =
-    Purpose::new("launch instances", "The capacity provider launches no instance, so no task starts.")
+    Purpose::new(NeverSteady, "launch instances", "The capacity provider launches no instance, so no task starts.")
         .granted_by("AmazonECSInfrastructureRolePolicyForManagedInstances");
 const PASS: Purpose = Purpose::new(
+    NeverSteady,
     "give its instances their role",
     "The capacity provider launches no instance. AWS's managed policy passes only roles whose names start with `ecsInstanceRole`.",
 );
 const EXPRESS: Purpose = Purpose::new(
+    NeverSteady,
     "create its resources",
     "ECS can't provision the service's resources, and its deployment never finishes.",
 )
 .granted_by("service-role/AmazonECSInfrastructureRoleforExpressGatewayServices");
-const GATEWAY: Purpose = Purpose::new("create its resources", "The gateway's routes never become active.")
+const GATEWAY: Purpose = Purpose::new(NeverSteady, "create its resources", "The gateway's routes never become active.")
     .granted_by("AmazonECSInfrastructureRoleForGatewayHostSharedALB");
 
 /// The actions that lead traffic to a service, each with the end of its resource's ARN.

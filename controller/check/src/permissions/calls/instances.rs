@@ -6,27 +6,31 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::send;
+use crate::Consequence::{BrokenFeature, NeverSteady, Refused};
 use crate::permissions::call::{Actor, Call, Caller, Purpose, regional_arn};
 use crate::{Account, FindingResource, Unreadable, Workload, managed};
 
 const INSTANCE_POLICY: &str = "service-role/AmazonEC2ContainerServiceforEC2Role";
 
 const JOIN: Purpose = Purpose::new(
+    NeverSteady,
     "join the cluster",
     "The instances never register, and the error is `No Container Instances were found in your cluster`.",
 )
 .granted_by(INSTANCE_POLICY);
-const WORK: Purpose =
-    Purpose::new("run tasks", "The instances register, but their tasks stay PENDING.").granted_by(INSTANCE_POLICY);
+const WORK: Purpose = Purpose::new(NeverSteady, "run tasks", "The instances register, but their tasks stay PENDING.")
+    .granted_by(INSTANCE_POLICY);
 const METRICS: Purpose =
-    Purpose::new("report metrics", "The services have no metrics of CPU and memory.").granted_by(INSTANCE_POLICY);
+    Purpose::new(BrokenFeature, "report metrics", "The services have no metrics of CPU and memory.")
+        .granted_by(INSTANCE_POLICY);
 const MANAGED_POLICY: &str = "AmazonECSInstanceRolePolicyForManagedInstances";
 const MANAGED_JOIN: Purpose =
-    Purpose::new("join the cluster", "The instances never register, so tasks stay PROVISIONING.")
+    Purpose::new(NeverSteady, "join the cluster", "The instances never register, so tasks stay PROVISIONING.")
         .granted_by(MANAGED_POLICY);
 const MANAGED_WORK: Purpose = WORK.granted_by(MANAGED_POLICY);
 const MANAGED_METRICS: Purpose = METRICS.granted_by(MANAGED_POLICY);
 const HOOK: Purpose = Purpose::new(
+    Refused,
     "notify a lifecycle hook's target",
     "The hook is refused with `Unable to publish test message to notification target`.",
 );

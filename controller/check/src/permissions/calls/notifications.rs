@@ -8,31 +8,42 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::{log_group_arn, send};
+use crate::Consequence::{BrokenFeature, Refused};
 use crate::permissions::call::{Actor, Call, Purpose, regional_arn, s3_arn};
 use crate::{Account, Unreadable};
 
 const SUBSCRIBER: Purpose = Purpose::new(
+    BrokenFeature,
     "deliver to a subscriber",
     "Publishing succeeds, but no message arrives. Only the metric `NumberOfNotificationsFailed` shows that.",
 );
 const DEAD_LETTERS: Purpose =
-    Purpose::new("keep undelivered messages", "Undelivered messages don't reach the dead-letter queue.");
-const ALARM: Purpose =
-    Purpose::new("run its action", "Nobody is notified, and the alarm's history says `Failed to execute action`.");
+    Purpose::new(BrokenFeature, "keep undelivered messages", "Undelivered messages don't reach the dead-letter queue.");
+const ALARM: Purpose = Purpose::new(
+    BrokenFeature,
+    "run its action",
+    "Nobody is notified, and the alarm's history says `Failed to execute action`.",
+);
 const BUCKET: Purpose = Purpose::new(
+    Refused,
     "send notifications",
     "S3 refuses the setting with `Unable to validate the following destination configurations`.",
 );
 const LOG_FILTER: Purpose = Purpose::new(
+    Refused,
     "forward log events",
     "The subscription filter is refused with `Could not execute the lambda function` or `Could not deliver test message`.",
 );
 const FUNCTION_TARGET: Purpose = Purpose::new(
+    Refused,
     "forward requests",
     "The target is refused with `elasticloadbalancing principal does not have permission to invoke` the function.",
 );
-const ACCESS_LOGS: Purpose =
-    Purpose::new("store its logs", "The load balancer's attributes are refused with `Access Denied for bucket`.");
+const ACCESS_LOGS: Purpose = Purpose::new(
+    Refused,
+    "store its logs",
+    "The load balancer's attributes are refused with `Access Denied for bucket`.",
+);
 
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]

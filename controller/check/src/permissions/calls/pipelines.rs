@@ -5,12 +5,13 @@ use drydock_model::arn::short_name;
 use drydock_policy::Arn;
 use serde_json::{Value, json};
 
+use crate::Consequence::{BrokenFeature, Refused};
 use crate::permissions::call::{Actor, Call, Purpose, regional_arn, s3_arn};
 use crate::{Account, Unreadable};
 
 const TRUST: Purpose =
-    Purpose::new("run its actions", "The error is `CodePipeline is not authorized to perform AssumeRole`.");
-const RUN: Purpose = Purpose::new("run an action", "The action fails with `Insufficient permissions`.");
+    Purpose::new(Refused, "run its actions", "The error is `CodePipeline is not authorized to perform AssumeRole`.");
+const RUN: Purpose = Purpose::new(BrokenFeature, "run an action", "The action fails with `Insufficient permissions`.");
 
 pub(super) fn of_pipelines(account: &Account<'_>, calls: &mut Vec<Call>) -> Result<(), Unreadable> {
     for summary in account.list::<Value>("codepipeline:ListPipelines", json!({}), "pipelines")? {

@@ -5,20 +5,23 @@ use drydock_proto::ecs::{Compatibility, RunTaskRequest};
 use serde_json::Value;
 
 use super::{operations, send};
+use crate::Consequence::{BrokenFeature, Refused};
 use crate::automation::{Source, Target};
 use crate::permissions::call::{Actor, Call, Caller, Purpose};
 use crate::workload::find_definition;
 use crate::{Account, Unreadable};
 
 const SILENT_FAILURE: &str = "The target is never invoked. Only the metric of failed invocations, a dead-letter queue or CloudTrail shows the `AccessDenied`.";
-const INVOKE: Purpose = Purpose::new("invoke its target", SILENT_FAILURE);
-const RUN: Purpose = Purpose::new("start its task", "No task starts, and only CloudTrail shows the `AccessDenied`.");
+const INVOKE: Purpose = Purpose::new(BrokenFeature, "invoke its target", SILENT_FAILURE);
+const RUN: Purpose =
+    Purpose::new(BrokenFeature, "start its task", "No task starts, and only CloudTrail shows the `AccessDenied`.");
 const SCHEDULE: Purpose = Purpose::new(
+    Refused,
     "invoke its target",
     "The schedule is refused with `The execution role you provide must allow AWS EventBridge Scheduler to assume the role`.",
 );
 const DEAD_LETTERS: Purpose =
-    Purpose::new("keep failed invocations", "Failed invocations don't reach the dead-letter queue.");
+    Purpose::new(BrokenFeature, "keep failed invocations", "Failed invocations don't reach the dead-letter queue.");
 
 pub(super) fn of_rules_and_schedules(account: &Account<'_>, calls: &mut Vec<Call>) -> Result<(), Unreadable> {
     for (number, target) in account.automation()?.targets.iter().enumerate() {

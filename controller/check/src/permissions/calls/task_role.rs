@@ -1,39 +1,43 @@
 //! The calls that ECS's own parts of a task make with the task role: ECS Exec, EFS and FireLens.
 
 use drydock_proto::ecs::{
-    EfsAuthorizationConfigIam, EfsTransitEncryption, EfsVolumeConfiguration, ExecuteCommandLogging, LogConfiguration,
-    LogDriver,
+    EfsAuthorizationConfigIam, EfsTransitEncryption, EfsVolumeConfiguration, ExecuteCommandLogging, LaunchType,
+    LogConfiguration, LogDriver,
 };
 
 use super::task_start::{download, unless_group_exists};
 use super::{instances, log_group_arn, on_all_logs, on_log_group, write_logs};
+use crate::Consequence::{BrokenFeature, NeverSteady, Refused};
 use crate::needs::{Need, Needed};
 use crate::permissions::call::{Actor, Call, Caller, Purpose, regional_arn, s3_arn};
 use crate::permissions::judge::objections;
-use crate::{Account, Workload};
+use crate::{Account, Starter, Workload};
 
 const CHANNEL_ACTIONS: &str = "ssmmessages:CreateControlChannel ssmmessages:CreateDataChannel ssmmessages:OpenControlChannel ssmmessages:OpenDataChannel";
 
 const EXEC: Purpose = Purpose::new(
+    BrokenFeature,
     "use ECS Exec",
     "Commands fail with `TargetNotConnectedException`. Without a task role, ECS refuses to start the tasks because \
      `a valid taskRoleArn is not being used`.",
 );
-const EXEC_LOGS: Purpose = Purpose::new("log the sessions of ECS Exec", "The sessions of ECS Exec aren't logged.");
+const EXEC_LOGS: Purpose =
+    Purpose::new(BrokenFeature, "log the sessions of ECS Exec", "The sessions of ECS Exec aren't logged.");
 const MOUNT: Purpose =
-    Purpose::new("mount a file system", "Tasks stop with `failed to invoke EFS utils commands` and `access denied by server`.")
+    Purpose::new(NeverSteady, "mount a file system", "Tasks stop with `failed to invoke EFS utils commands` and `access denied by server`.")
         .stopping_with(
             "ResourceInitializationError: failed to invoke EFS utils commands to set up EFS volumes: stderr: b'mount.nfs4: access \
              denied by server while mounting 127.0.0.1:/' : unsuccessful EFS utils command execution; code: 32",
         );
 const WRITE: Purpose =
-    Purpose::new("write to a volume that isn't read-only", "Writes fail with `Read-only file system`.");
+    Purpose::new(BrokenFeature, "write to a volume that isn't read-only", "Writes fail with `Read-only file system`.");
 const OUTPUT: Purpose = Purpose::new(
+    BrokenFeature,
     "deliver logs through FireLens",
     "The log router reports an `AccessDeniedException`, and the logs are lost.",
 );
 const ROUTER_FILE: Purpose =
-    Purpose::new("read the log router's configuration", "The log router exits when it starts.");
+    Purpose::new(NeverSteady, "read the log router's configuration", "The log router exits when it starts.");
 
 /// Those whose credentials the containers of a task can have.
 pub(in crate::permissions) fn task_actors(account: &Account<'_>, workload: &Workload<'_>) -> Vec<Actor> {
@@ -41,7 +45,14 @@ pub(in crate::permissions) fn task_actors(account: &Account<'_>, workload: &Work
 }
 
 pub(in crate::permissions) fn exec_channels(account: &Account<'_>, workload: &Workload<'_>) -> Vec<Call> {
-    task_actors(account, workload).iter().map(|actor| actor.calls(&EXEC, CHANNEL_ACTIONS, "*")).collect()
+    let lacks_role = workload.task_role().is_none() && workload.launch_type == LaunchType::Fargate;
+    let consequence = match workload.starter {
+        Starter::Service(..) if lacks_role => Refused,
+        _ if lacks_role => NeverSteady,
+        _ => EXEC.consequence,
+    };
+    let open = |actor: &Actor| actor.calls(&EXEC, CHANNEL_ACTIONS, "*").leading_to(consequence);
+    task_actors(account, workload).iter().map(open).collect()
 }
 
 pub(super) fn calls(account: &Account<'_>, workload: &Workload<'_>, needs: &[Need<'_>]) -> Vec<Call> {

@@ -4,6 +4,7 @@ use drydock_policy::Arn;
 use drydock_proto::ecs::{LaunchType, LogConfiguration};
 
 use super::{PULL_ACTIONS, instances, on_log_group, read_secret};
+use crate::Consequence::{BrokenFeature, NeverSteady};
 use crate::needs::{Need, Needed, PROXY_CONTAINER, Registry};
 use crate::network::passage::{Passage, passage};
 use crate::permissions::call::{Actor, Call, Purpose, regional_arn};
@@ -13,51 +14,58 @@ use crate::{Account, Workload};
 
 const EXECUTION_POLICY: &str = "service-role/AmazonECSTaskExecutionRolePolicy";
 
-const TRUST: Purpose = Purpose::new("start tasks", "No task starts, and the error is `ECS was unable to assume the role`.")
+const TRUST: Purpose = Purpose::new(NeverSteady, "start tasks", "No task starts, and the error is `ECS was unable to assume the role`.")
     .stopping_with(
         "ECS was unable to assume the role '{resource}' that was provided for this task. Please verify that the role being passed \
          has the proper trust relationship and permissions and that your IAM user has permissions to pass this role.",
     );
 const CANNOT_FETCH: &str = "Tasks stop with `ResourceInitializationError: unable to pull secrets or registry auth` and an `AccessDeniedException`.";
-const LOGIN: Purpose = Purpose::new("pull an image from ECR", CANNOT_FETCH).granted_by(EXECUTION_POLICY).stopping_with(
+const LOGIN: Purpose = Purpose::new(NeverSteady, "pull an image from ECR", CANNOT_FETCH).granted_by(EXECUTION_POLICY).stopping_with(
     "ResourceInitializationError: unable to pull secrets or registry auth: execution resource retrieval failed: unable to \
      retrieve ecr registry auth: service call has been retried 1 time(s): AccessDeniedException: {denial}",
 );
-const PULL: Purpose =
-    Purpose::new("pull an image from ECR", "Tasks stop with `CannotPullContainerError` and `403 Forbidden`.")
-        .granted_by(EXECUTION_POLICY)
-        .stopping_with("CannotPullContainerError: Error response from daemon: pull access denied: denied: {denial}");
-const SECRET: Purpose = Purpose::new("read a secret", CANNOT_FETCH).stopping_with(
+const PULL: Purpose = Purpose::new(
+    NeverSteady,
+    "pull an image from ECR",
+    "Tasks stop with `CannotPullContainerError` and `403 Forbidden`.",
+)
+.granted_by(EXECUTION_POLICY)
+.stopping_with("CannotPullContainerError: Error response from daemon: pull access denied: denied: {denial}");
+const SECRET: Purpose = Purpose::new(NeverSteady, "read a secret", CANNOT_FETCH).stopping_with(
     "ResourceInitializationError: unable to pull secrets or registry auth: execution resource retrieval failed: unable to \
      retrieve secret from asm: service call has been retried 1 time(s): failed to fetch secret {resource} from secrets manager: \
      AccessDeniedException: {denial}",
 );
-const PARAMETER: Purpose = Purpose::new("read a parameter", CANNOT_FETCH).stopping_with(
+const PARAMETER: Purpose = Purpose::new(NeverSteady, "read a parameter", CANNOT_FETCH).stopping_with(
     "ResourceInitializationError: unable to pull secrets or registry auth: execution resource retrieval failed: unable to \
      retrieve secrets from ssm: service call has been retried 1 time(s): AccessDeniedException: {denial}",
 );
 const ENVIRONMENT: Purpose = Purpose::new(
+    NeverSteady,
     "read an environment file",
     "Tasks stop with `ResourceInitializationError: failed to download env files`.",
 )
 .stopping_with(
     "ResourceInitializationError: failed to download env files: file download command: AccessDenied: {denial}",
 );
-const ROUTING: Purpose =
-    Purpose::new("read the configuration of FireLens", "Tasks stop with `Unable to download firelens s3 config file`.")
-        .stopping_with("Unable to download firelens s3 config file: AccessDenied: {denial}");
+const ROUTING: Purpose = Purpose::new(
+    NeverSteady,
+    "read the configuration of FireLens",
+    "Tasks stop with `Unable to download firelens s3 config file`.",
+)
+.stopping_with("Unable to download firelens s3 config file: AccessDenied: {denial}");
 const CANNOT_LOG: &str =
     "Tasks stop with `ResourceInitializationError: failed to validate logger args` and an `AccessDeniedException`.";
-const LOG_GROUP: Purpose = Purpose::new("follow awslogs-create-group", CANNOT_LOG).stopping_with(
+const LOG_GROUP: Purpose = Purpose::new(NeverSteady, "follow awslogs-create-group", CANNOT_LOG).stopping_with(
     "ResourceInitializationError: failed to validate logger args: create stream has been retried 1 times: failed to create \
      Cloudwatch log group: AccessDeniedException: {denial}",
 );
-const LOG_STREAM: Purpose = Purpose::new("write logs", CANNOT_LOG).granted_by(EXECUTION_POLICY).stopping_with(
+const LOG_STREAM: Purpose = Purpose::new(NeverSteady, "write logs", CANNOT_LOG).granted_by(EXECUTION_POLICY).stopping_with(
     "ResourceInitializationError: failed to validate logger args: create stream has been retried 1 times: failed to create \
      Cloudwatch log stream: AccessDeniedException: {denial}",
 );
-const LOG_EVENTS: Purpose =
-    Purpose::new("write logs", "Tasks run, but their log streams stay empty.").granted_by(EXECUTION_POLICY);
+const LOG_EVENTS: Purpose = Purpose::new(BrokenFeature, "write logs", "Tasks run, but their log streams stay empty.")
+    .granted_by(EXECUTION_POLICY);
 
 pub(super) fn calls(account: &Account<'_>, workload: &Workload<'_>, needs: &[Need<'_>]) -> Vec<Call> {
     let task = regional_arn(account, "ecs", &format!("task/{}/*", workload.cluster.name));
@@ -73,11 +81,10 @@ pub(super) fn calls(account: &Account<'_>, workload: &Workload<'_>, needs: &[Nee
         for need in needs {
             // With several instance roles, the task may start on another instance.
             let stops_task = need.is_essential && actors.len() == 1;
-            calls.extend(fetch(account, workload, actor, need).into_iter().map(|call| Call {
-                stops_task,
-                remedy,
-                ..call
-            }));
+            for call in fetch(account, workload, actor, need) {
+                let consequence = if need.is_dispensable() { BrokenFeature } else { call.consequence };
+                calls.push(Call { consequence, stops_task, remedy, ..call });
+            }
         }
     }
     // Only there does the task's own interface carry all of these calls.

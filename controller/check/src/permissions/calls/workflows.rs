@@ -1,6 +1,7 @@
 //! The calls of state machines.
 
 use super::{on_all_logs, operations, send};
+use crate::Consequence::{BrokenFeature, Refused};
 use crate::automation::TaskState;
 use crate::permissions::call::{ASSUME_ROLE, Actor, Call, Purpose, regional_arn};
 use crate::{Account, Unreadable};
@@ -9,24 +10,29 @@ const LOG_ACTIONS: &str = "logs:CreateLogDelivery logs:GetLogDelivery logs:Updat
     logs:ListLogDeliveries logs:PutResourcePolicy logs:DescribeResourcePolicies logs:DescribeLogGroups";
 
 const TRUST: Purpose = Purpose::new(
+    Refused,
     "run its states",
     "The error is `Neither the global service principal states.amazonaws.com, nor the regional one is authorized to assume the \
      provided role`.",
 );
-const STATE: Purpose = Purpose::new("run a Task state", "The state fails with an `AccessDeniedException`.");
+const STATE: Purpose =
+    Purpose::new(BrokenFeature, "run a Task state", "The state fails with an `AccessDeniedException`.");
 const MANAGED_RULE: Purpose = Purpose::new(
+    Refused,
     "wait in a .sync state",
     "The state machine is refused because its role `is not authorized to create managed-rule`.",
 );
 const WATCH: Purpose = Purpose::new(
+    BrokenFeature,
     "watch and stop the work of a .sync state",
     "An execution can miss the end of its work, and the work goes on after the execution is stopped.",
 );
 const LOGS: Purpose = Purpose::new(
+    Refused,
     "write logs",
     "The error is `The state machine IAM Role is not authorized to access the Log Destination`.",
 );
-const TRACES: Purpose = Purpose::new("send traces", "Executions have no traces.");
+const TRACES: Purpose = Purpose::new(BrokenFeature, "send traces", "Executions have no traces.");
 
 pub(super) fn of_workflows(account: &Account<'_>, calls: &mut Vec<Call>) -> Result<(), Unreadable> {
     for workflow in &account.automation()?.workflows {
