@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use drydock_cloudformation::Outline;
 use drydock_cloudformation::proto::state::StackResource;
-use drydock_kit::resources::items;
+use drydock_kit::resources::{items, text};
 use serde_json::Value;
 
 use crate::{Account, Finding, FindingResource};
@@ -54,6 +54,22 @@ pub(crate) fn locate_resources(account: &Account<'_>, resources: Vec<FindingReso
     affected
 }
 
+/// The ids of the roles' inline policies that a resource declares without being one.
+fn inline_policies(resource: &StackResource) -> Vec<String> {
+    let properties = || resource.properties.parse::<Value>().unwrap_or_default();
+    let id = |policy: &Value, role: &str| format!("{}|{role}", text(&policy["PolicyName"]));
+    match resource.r#type.as_str() {
+        "AWS::IAM::Role" => {
+            items(&properties()["Policies"]).iter().map(|policy| id(policy, &resource.physical_id)).collect()
+        }
+        "AWS::IAM::Policy" => {
+            let policy = properties();
+            items(&policy["Roles"]).iter().map(|role| id(&policy, &text(role))).collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
 impl<'a> Index<'a> {
     fn new(stacks: &'a [Outline]) -> Self {
         let mut index = Self { templates: BTreeMap::new(), resources: BTreeMap::new() };
@@ -71,6 +87,9 @@ impl<'a> Index<'a> {
                 }
                 for id in resource.ids() {
                     index.resources.insert((resource_type.clone(), id), (&stack.name, resource));
+                }
+                for id in inline_policies(resource) {
+                    index.resources.insert(("AWS::IAM::RolePolicy".to_owned(), id), (&stack.name, resource));
                 }
             }
         }
