@@ -62,6 +62,8 @@ pub struct Workflow {
     pub has_logging: bool,
     /// Whether it sends segments to X-Ray.
     pub has_tracing: bool,
+    /// The KMS key that encrypts its executions.
+    pub key: Option<String>,
     /// The whole definition.
     pub definition: Value,
     /// The Task states, including those inside Map and Parallel states.
@@ -130,6 +132,13 @@ struct Machine {
     r#type: Option<String>,
     logging_configuration: Option<Logging>,
     tracing_configuration: Option<Tracing>,
+    encryption_configuration: Option<Encryption>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Encryption {
+    kms_key_id: Option<String>,
 }
 
 #[derive(Deserialize)]
@@ -279,6 +288,7 @@ fn workflow(account: &Account<'_>, summary: &MachineSummary) -> Result<Workflow,
             .and_then(|logging| logging.level)
             .is_some_and(|level| level != "OFF"),
         has_tracing: machine.tracing_configuration.is_some_and(|tracing| tracing.enabled == Some(true)),
+        key: machine.encryption_configuration.and_then(|encryption| encryption.kms_key_id),
         definition,
         tasks,
     })

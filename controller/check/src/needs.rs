@@ -14,6 +14,11 @@ const DOCKER_HUB: &str = "docker.io";
 /// A secret's ARN has this many fields. `valueFrom` may add a JSON key, a stage and a version.
 const SECRET_ARN_FIELDS: usize = 7;
 
+/// The characters that Secrets Manager appends to a secret's name in its ARN, after a hyphen.
+const SECRET_SUFFIX_CHARS: usize = 6;
+pub(crate) const COMPLETE_ARN_FIX: &str =
+    "Use the secret's complete ARN, or give the secret a name that doesn't end with a hyphen and six characters.";
+
 /// One resource that one container needs.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Need<'a> {
@@ -169,6 +174,13 @@ fn of_secret<'a>(scope: &'a Scope, reference: &'a str) -> Needed<'a> {
             Needed::Parameter { reference, arn, region }
         }
     }
+}
+
+/// Whether a secret's name or ARN ends like a complete ARN.
+pub(crate) fn ends_like_suffix(id: &str) -> bool {
+    id.rsplit_once('-').is_some_and(|(_, end)| {
+        end.len() == SECRET_SUFFIX_CHARS && end.bytes().all(|byte| byte.is_ascii_alphanumeric())
+    })
 }
 
 /// The region of an ARN. A name belongs to the task's region.

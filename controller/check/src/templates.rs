@@ -44,6 +44,12 @@ const MISSHAPEN_MAPPING: Rule = Rule {
     consequence: Consequence::Refused,
     aws_errors: &["Every Mappings"],
 };
+const MAPPING_KEY: Rule = Rule {
+    name: "mapping-key",
+    meaning: "A key of a template's mapping has a character that AWS refuses.",
+    consequence: Consequence::Refused,
+    aws_errors: &["Mappings attribute name", "Mappings element name"],
+};
 const UNKNOWN_PROPERTY: Rule = Rule {
     name: "unknown-property",
     meaning: "A property of a template is misspelled, or newer than Drydock's copy of AWS's schemas.",
@@ -52,7 +58,7 @@ const UNKNOWN_PROPERTY: Rule = Rule {
 };
 
 pub(crate) const RULES: &[&Rule] =
-    &[&RACE, &ABSENT_DEPENDENCY, &FIXED_COUNT, &EMPTY_VALUE, &MISSHAPEN_MAPPING, &UNKNOWN_PROPERTY];
+    &[&RACE, &ABSENT_DEPENDENCY, &FIXED_COUNT, &EMPTY_VALUE, &MISSHAPEN_MAPPING, &MAPPING_KEY, &UNKNOWN_PROPERTY];
 
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
@@ -84,6 +90,7 @@ pub(crate) fn examine(account: &Account<'_>, report: &mut Report) -> Result<(), 
     // A stack that was rolled back has nothing left to warn about.
     for stack in account.stacks().iter().filter(|stack| account.is_offline() || !stack.resources.is_empty()) {
         examine_text(account, stack, report);
+        examine_mappings(account, stack, report);
         examine_properties(account, stack, report);
         list_omissions(account, stack, report);
         examine_counts(account, stack, &targets, report);
@@ -119,16 +126,12 @@ fn examine_text(account: &Account<'_>, stack: &Outline, report: &mut Report) {
                 )),
         );
     }
-    if let Some(mistake) = &stack.mapping_mistake {
-        let resource = FindingResource {
-            stack: stack.name.clone(),
-            ..account.resource("AWS::CloudFormation::Stack", &stack.id, &stack.name)
-        };
+    for logical_id in &stack.described {
         report.add(
-            MISSHAPEN_MAPPING
-                .would_fail(resource, "A mapping has a function, or a wrong number of levels.")
-                .symptom(format!("The template is refused with \"{mistake}\"."))
-                .fix("Give each mapping two levels of keys, with texts or lists as values."),
+            UNKNOWN_PROPERTY
+                .hint(named(logical_id), format!("{logical_id} has a Description beside its Type."))
+                .symptom("AWS probably ignores the key, but doesn't document it.")
+                .fix("Move the text into a comment, or into the resource's Metadata."),
         );
     }
     let empty_values = stack.empty_values.iter().filter_map(|path| path.split_first());
@@ -142,6 +145,31 @@ fn examine_text(account: &Account<'_>, stack: &Outline, report: &mut Report) {
                 .symptom("AWS may refuse the template with \"'null' values are not allowed in templates\".")
                 .evidence(format!("{} is empty.", path.join(".")))
                 .fix("Remove the property, or give it a value. An empty text needs quotes."),
+        );
+    }
+}
+
+fn examine_mappings(account: &Account<'_>, stack: &Outline, report: &mut Report) {
+    let itself = FindingResource {
+        stack: stack.name.clone(),
+        ..account.resource("AWS::CloudFormation::Stack", &stack.id, &stack.name)
+    };
+    if let Some(mistake) = &stack.mapping_mistake {
+        report.add(
+            MISSHAPEN_MAPPING
+                .would_fail(itself, "A mapping has a function, or a wrong number of levels.")
+                .symptom(format!("The template is refused with \"{mistake}\"."))
+                .fix("Give each mapping two levels of keys, with texts or lists as values."),
+        );
+        return;
+    }
+    for (mapping, key) in &stack.misspelled_mapping_keys {
+        report.add(
+            MAPPING_KEY
+                .would_fail(itself.clone(), format!("The mapping {mapping} has a key that AWS refuses."))
+                .symptom("The template is refused with \"Template format error\".")
+                .evidence(format!("The key {key} isn't alphanumeric."))
+                .fix("Use only letters and digits. A key of the first level may also have hyphens and dots."),
         );
     }
 }

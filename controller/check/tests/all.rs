@@ -23,3 +23,4 @@ mod sam;
 mod stored;
 mod support;
 mod templates;
+mod twins;

@@ -138,7 +138,7 @@ fn a_new_repository_is_empty() {
     let mut template = stack();
     template["Resources"]["Images"] = json!({ "Type": "AWS::ECR::Repository" });
     container(&mut template)["Image"] = json!({ "Fn::Sub": "${Images.RepositoryUri}:v1" });
-    assert_found(&template, "missing-image", Some((Verdict::Hint, "no image v1")));
+    assert_found(&template, "missing-image", fails("still empty"));
     properties(&mut template, "Service")["DesiredCount"] = json!(0);
     assert_found(&template, "missing-image", None);
 }

@@ -2,7 +2,7 @@
 
 use drydock_proto::ecs::{ContainerDefinition, LaunchType, TaskDefinition};
 
-use crate::{Consequence, Draft, Report, Rule, Verdict, Workload, describe};
+use crate::{Consequence, Draft, Report, Rule, Verdict, Workload, describe, is_placeholder};
 
 /// Linux's default, which Fargate keeps and Docker lowers to zero.
 const FIRST_UNPRIVILEGED_PORT: u16 = 1024;
@@ -22,12 +22,66 @@ pub(super) const PRIVILEGED_PORT: Rule = Rule {
     aws_errors: &["bind: Permission denied"],
 };
 
+pub(super) const HEALTH_CHECK_FORM: Rule = Rule {
+    name: "health-check-command",
+    meaning: "A container's health check starts with neither CMD nor CMD-SHELL.",
+    consequence: Consequence::BrokenFeature,
+    aws_errors: &[],
+};
+
+pub(super) const S3_FILES: Rule = Rule {
+    name: "s3-files-volume",
+    meaning: "A volume of S3 Files has no task role, or has both an access point and a root directory.",
+    consequence: Consequence::NeverSteady,
+    aws_errors: &[],
+};
+
 pub(super) fn examine(workload: &Workload<'_>, report: &mut Report) {
     if workload.has_exec {
         examine_exec(workload, report);
     }
     if workload.launch_type == LaunchType::Fargate {
         examine_ports(workload, report);
+    }
+    examine_health_checks(workload, report);
+    examine_s3_files(workload, report);
+}
+
+/// Only a hint, because ECS registers such a command, and the task may run without its check.
+fn examine_health_checks(workload: &Workload<'_>, report: &mut Report) {
+    for container in &workload.definition.container_definitions {
+        let Some(first) = container.health_check.as_ref().and_then(|check| check.command.first()) else { continue };
+        if matches!(first.as_str(), "CMD" | "CMD-SHELL" | "NONE") || is_placeholder(first) {
+            continue;
+        }
+        let cause =
+            format!("The health check of container {} starts with neither CMD nor CMD-SHELL.", container.name());
+        let draft = HEALTH_CHECK_FORM
+            .hint(workload.definition_resource.clone(), cause)
+            .symptom("The command isn't run, so the container's health stays UNKNOWN.")
+            .fix("Make CMD or CMD-SHELL the first item of the list, and put the command into the following items.");
+        report.add(draft.affects(&workload.resource));
+    }
+}
+
+fn examine_s3_files(workload: &Workload<'_>, report: &mut Report) {
+    for volume in &workload.definition.volumes {
+        let Some(files) = &volume.s3files_volume_configuration else { continue };
+        let has_own_root = !matches!(files.root_directory(), "" | "/") && !is_placeholder(files.root_directory());
+        let (mistake, fix) = if workload.task_role().is_none() {
+            ("needs a task role", "Give the task definition a task role that may mount the file system.")
+        } else if has_own_root && !files.access_point_arn().is_empty() && !is_placeholder(files.access_point_arn()) {
+            (
+                "has both an access point and a root directory",
+                "Remove rootDirectory, because the access point sets the path.",
+            )
+        } else {
+            continue;
+        };
+        let cause = format!("The volume {} of S3 Files {mistake}.", volume.name());
+        let draft =
+            S3_FILES.would_fail(workload.definition_resource.clone(), cause).symptom("No task mounts the volume.");
+        report.add(draft.fix(fix).affects(&workload.resource));
     }
 }
 

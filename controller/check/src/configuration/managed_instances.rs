@@ -1,12 +1,12 @@
 //! Providers of Managed Instances that can launch no instance for their tasks.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use drydock_ec2::managed::{lacks_instance_type, unknown_instance_type};
 use drydock_kit::Premise;
 use drydock_model::resources::needs;
 
-use super::services::chosen_zones;
+use super::services::{chosen_zones, zones_of};
 use crate::managed::{self, Provider};
 use crate::offline::may_have_invented_size;
 use crate::{Account, Consequence, Draft, Report, Rule, Starter, Unreadable, Workload, describe};
@@ -89,9 +89,4 @@ fn separate_zones(zones: &BTreeMap<String, String>, provider: &Provider<'_>, wor
     );
     let draft = NO_COMMON_ZONE.would_fail(workload.resource.clone(), cause).rests_on(Premise::Zones).evidence(evidence);
     Some(draft.fix("Give the tasks and the capacity provider subnets in the same zones.").affects(&provider.resource))
-}
-
-/// `None` if the zone of any subnet is unknown.
-fn zones_of<'z>(zones: &'z BTreeMap<String, String>, subnets: &[String]) -> Option<BTreeSet<&'z str>> {
-    subnets.iter().map(|subnet| zones.get(subnet).map(String::as_str)).collect()
 }

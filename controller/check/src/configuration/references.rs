@@ -7,8 +7,10 @@ use drydock_proto::ecs::Secret;
 use serde::de::IgnoredAny;
 use serde_json::{Map, Value, json};
 
+use super::first_deployment;
 use crate::live::MISSING_SECRET_KEY;
 use crate::needs::{self, Needed, Registry, Repository};
+use crate::stored::in_use;
 use crate::{
     Account, Consequence, Draft, Report, Rule, Starter, Unreadable, Verdict, Workload, describe, is_placeholder,
 };
@@ -46,6 +48,13 @@ pub(super) const ROTATED_PASSWORD: Rule = Rule {
     meaning: "A service reads a password once, but RDS changes it every week.",
     consequence: Consequence::Downtime,
     aws_errors: &["password authentication failed"],
+};
+
+pub(super) const PARTIAL_ARN: Rule = Rule {
+    name: "partial-secret-arn",
+    meaning: "A secret's name ends like a complete ARN, so Secrets Manager doesn't find it by a partial ARN.",
+    consequence: Consequence::NeverSteady,
+    aws_errors: &["Secrets Manager can't find the specified secret", "AccessDeniedException"],
 };
 
 struct References<'a, 'state> {
@@ -119,6 +128,14 @@ impl References<'_, '_> {
             return Some(draft.symptom(NO_SECRET).fix("Create the secret, or correct its ARN."));
         };
         let resource = self.account.resource(SECRET_TYPE, secret.document.arn(), secret.document.name());
+        let is_partial = id.starts_with("arn:") && id != secret.document.arn();
+        if is_partial && needs::ends_like_suffix(id) && !self.account.is_stand_in(&resource.id) {
+            let cause = format!("Secrets Manager takes the partial ARN of {} for a complete one.", describe(&resource));
+            let draft = PARTIAL_ARN.would_fail(self.workload.definition_resource.clone(), cause).symptom(NO_SECRET);
+            return Some(
+                draft.evidence("The secret's name ends with a hyphen and six characters.").fix(needs::COMPLETE_ARN_FIX),
+            );
+        }
         if let Err(refusal) = query.secret_version(id, None, None) {
             // Templates often leave the value for somebody to fill in.
             let verdict = if self.account.is_offline() { Verdict::Hint } else { Verdict::WouldFailOnAws };
@@ -215,7 +232,7 @@ impl References<'_, '_> {
         Some(draft.symptom("Tasks stop with \"ResourceNotFoundException: The specified log group does not exist\"."))
     }
 
-    /// A hint, because a pipeline usually pushes the image after the stack has created its repository.
+    /// Usually a hint, because a pipeline pushes the image after the stack has created its repository.
     fn image(&self, repository: &Repository<'_>) -> Option<Draft> {
         let Repository { name, arn, version, .. } = repository;
         let wants_tasks = !matches!(self.workload.starter, Starter::Service(service, _) if service.desired_count == 0);
@@ -223,12 +240,21 @@ impl References<'_, '_> {
             return None;
         }
         let refusal = image_refusal(self.account, repository)?;
-        refusal.is("ImageNotFoundException").then(|| {
+        (refusal.is("ImageNotFoundException") && !in_use::is_cache(self.account, repository)).then(|| {
             let resource = self.account.resource("AWS::ECR::Repository", arn, name);
-            MISSING_IMAGE
-                .hint(resource, format!("Repository {name} has no image {version}."))
-                .symptom("Tasks stop with CannotPullContainerError, and a new stack waits for its service until it rolls back.")
-                .fix("Push the image before tasks start, or correct the tag.")
+            // The first cause names no tag, so that a new tag doesn't make a new failure of it.
+            let draft = if first_deployment::has_empty_repository(self.account, self.workload, name) {
+                MISSING_IMAGE
+                    .would_fail(resource, "The repository is still empty when a new stack starts its service.")
+                    .fix("Create the repository in an earlier stack, and push the image before you deploy this one.")
+            } else {
+                MISSING_IMAGE
+                    .hint(resource, format!("Repository {name} has no image {version}."))
+                    .fix("Push the image before tasks start, or correct the tag.")
+            };
+            draft.symptom(
+                "Tasks stop with CannotPullContainerError, and a new stack waits for its service until it rolls back.",
+            )
         })
     }
 }

@@ -34,7 +34,7 @@ pub(super) const HEALTH_CHECK_PORT: Rule = Rule {
 
 pub(super) const SUBNET_TOO_SMALL: Rule = Rule {
     name: "subnet-too-small",
-    meaning: "Services want more tasks than their subnets have addresses.",
+    meaning: "Services want more tasks than their subnets have free addresses.",
     consequence: Consequence::NeverSteady,
     aws_errors: &["InsufficientFreeAddressesInSubnet"],
 };
@@ -86,8 +86,13 @@ pub(super) fn examine(account: &Account<'_>, report: &mut Report) -> Result<(), 
             tenants.entry(subnets).or_default().insert(&workload.resource.id, (workload, service.desired_count));
         }
     }
+    if tenants.is_empty() {
+        return Ok(());
+    }
+    let of_others = crate::network::taken_addresses(account)?;
     for (subnets, services) in &tenants {
-        examine_addresses(account, subnets, services, report);
+        let taken = subnets.iter().filter_map(|id| of_others.get(id)).sum();
+        examine_addresses(account, subnets, services, taken, report);
     }
     Ok(())
 }
@@ -98,6 +103,11 @@ pub(super) fn chosen_zones(account: &Account<'_>) -> BTreeMap<String, String> {
     let subnets = state.known_subnets(account.query.scope).into_iter().filter(|subnet| !is_placeholder(&subnet.id));
     let chosen = subnets.filter(|subnet| subnet.is_default || state.names().subnets.contains_key(&subnet.id));
     chosen.map(|subnet| (subnet.id.to_string(), subnet.availability_zone.to_string())).collect()
+}
+
+/// `None` if the zone of any subnet is unknown.
+pub(super) fn zones_of<'z>(zones: &'z BTreeMap<String, String>, subnets: &[String]) -> Option<BTreeSet<&'z str>> {
+    subnets.iter().map(|subnet| zones.get(subnet).map(String::as_str)).collect()
 }
 
 /// Only a hint, because AWS's guide doesn't say whether a service's first deployment fails too.
@@ -189,7 +199,14 @@ fn examine_percentages(workload: &Workload<'_>, service: &ServiceRow, report: &m
     report.add(draft.affects(&workload.resource));
 }
 
-fn examine_addresses(account: &Account<'_>, subnets: &BTreeSet<&str>, services: &Tenants<'_>, report: &mut Report) {
+/// `taken` counts the addresses of other resources than tasks.
+fn examine_addresses(
+    account: &Account<'_>,
+    subnets: &BTreeSet<&str>,
+    services: &Tenants<'_>,
+    taken: u64,
+    report: &mut Report,
+) {
     let names = account.query.state.names();
     let size_of = |id: &&str| {
         let range = names.subnets.get(*id).filter(|_| !is_placeholder(id))?.cidr?;
@@ -197,13 +214,19 @@ fn examine_addresses(account: &Account<'_>, subnets: &BTreeSet<&str>, services: 
     };
     let Some(addresses) = subnets.iter().map(size_of).sum::<Option<u64>>() else { return };
     let tasks: u64 = services.values().map(|(_, count)| u64::from(*count)).sum();
-    let Some(first_subnet) = subnets.first().filter(|_| tasks > addresses) else { return };
+    let free = addresses.saturating_sub(taken);
+    let Some(first_subnet) = subnets.first().filter(|_| tasks > free) else { return };
     let ids: Vec<&str> = subnets.iter().copied().collect();
     let mut draft = SUBNET_TOO_SMALL
         .would_fail(account.resource("AWS::EC2::Subnet", first_subnet, ""), "There are more tasks than addresses.")
         .symptom("Tasks stop with InsufficientFreeAddressesInSubnet.")
         .evidence(format!("Services want {tasks} tasks in {}, with {addresses} usable addresses.", ids.join(" and ")))
         .fix("Use larger subnets, or give the services another subnet.");
+    if taken > 0 {
+        draft = draft.evidence(format!(
+            "Endpoints, load balancers, NAT gateways and mount targets take at least {taken} of them."
+        ));
+    }
     for (workload, _) in services.values() {
         draft = draft.affects(&workload.resource);
     }

@@ -1,6 +1,7 @@
 //! Reachability on AWS. [`layout`] reads the network, [`model`] follows any connection through it, and [`required`] lists the
 //! connections that AWS makes or requires.
 
+mod addresses;
 mod callees;
 mod fault;
 mod inventory;
@@ -20,6 +21,7 @@ mod rules;
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
+pub(crate) use addresses::taken_addresses;
 use drydock_proto::control::MissingRule;
 use fault::{Fault, Faults};
 use inventory::Inventory;

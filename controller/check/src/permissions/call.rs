@@ -6,6 +6,8 @@ use drydock_policy::Context;
 use crate::{Account, Consequence, FindingResource, is_placeholder};
 
 pub(super) const ASSUME_ROLE: &str = "sts:AssumeRole";
+/// The service that writes the logs of Network Load Balancers.
+pub(super) const LOG_DELIVERY: &str = "delivery.logs.amazonaws.com";
 
 /// Why a call is made, and what users see if it is denied.
 #[derive(Debug)]
@@ -45,6 +47,8 @@ impl Purpose {
 pub(super) enum Caller {
     /// By its name or its ARN.
     Role(String),
+    /// A service-linked role, by its ARN. Its own policies don't allow the call, so only the resource's policy can.
+    LinkedRole(String),
     /// By its principal's name.
     Service(&'static str),
     Anonymous,
@@ -104,6 +108,8 @@ pub(super) struct Call {
     pub(super) alias: Option<String>,
     /// Whether no task of the workload can start without the call.
     pub(super) stops_task: bool,
+    /// Whether the resource is a KMS key that has to be enabled, and that AWS must not manage.
+    pub(super) needs_own_key: bool,
     /// A change of the caller's settings that gets the call allowed, and is safer than a wider policy.
     pub(super) remedy: Option<&'static str>,
 }
@@ -207,8 +213,30 @@ impl Actor {
             resource: None,
             alias: None,
             stops_task: false,
+            needs_own_key: false,
             remedy: None,
         }
+    }
+
+    /// The use of a KMS key, by its id, its alias or its ARN. `None` without a key, and for a role that uses a key of AWS's, whose
+    /// policy admits all roles of the account.
+    pub(super) fn uses_key(
+        &self,
+        account: &Account<'_>,
+        purpose: &'static Purpose,
+        actions: &str,
+        key: &str,
+    ) -> Option<Call> {
+        if key.is_empty() {
+            return None;
+        }
+        let guard = account.policies.guard(account, &key_arn(account, key));
+        let call = Call { needs_own_key: true, ..self.calls(purpose, actions, &guard.arn) };
+        if !guard.is_key_of_aws() {
+            return Some(call);
+        }
+        // The guides ask for a key of the account's own, but a service may be able to use the key that AWS manages for it.
+        matches!(self.caller, Caller::Service(_)).then(|| call.optional())
     }
 
     /// The role is given by its name or its ARN.

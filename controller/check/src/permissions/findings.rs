@@ -34,6 +34,8 @@ const ROLE_NOT_TRUSTED: Rule = Rule {
     aws_errors: &[
         "ECS was unable to assume the role",
         "cannot be assumed by Lambda",
+        "does not include the required permissions for: ENHANCED_MONITORING",
+        "The role ARN does not have required permissions configured",
         "unable to assume the configured ECS Infrastructure Role",
     ],
 };
@@ -41,13 +43,23 @@ const RESOURCE_POLICY: Rule = Rule {
     name: "resource-policy",
     meaning: "The policy of a queue, a topic, a function or another resource doesn't admit a caller.",
     consequence: Consequence::BrokenFeature,
-    aws_errors: &["Invalid permissions on Lambda function", "access denied by server", "Access Denied for bucket"],
+    aws_errors: &[
+        "Invalid permissions on Lambda function",
+        "access denied by server",
+        "Access Denied for bucket",
+        "Secrets Manager cannot invoke the specified Lambda function",
+    ],
 };
 const KEY_POLICY: Rule = Rule {
     name: "key-policy",
     meaning: "A caller can't use the KMS key of an encrypted resource.",
     consequence: Consequence::NeverSteady,
-    aws_errors: &["Access to KMS is not allowed", "KMS.AccessDeniedException"],
+    aws_errors: &[
+        "Access to KMS is not allowed",
+        "KMS.AccessDeniedException",
+        "The specified KMS key does not exist or is not allowed",
+        "Client error on launch",
+    ],
 };
 const MALFORMED_POLICY: Rule = Rule {
     name: "malformed-policy",
@@ -189,7 +201,7 @@ impl Objection {
 
     fn caller(&self) -> String {
         match &self.call.actor.caller {
-            Caller::Role(role) => format!("the role {}", role_name(role)),
+            Caller::Role(role) | Caller::LinkedRole(role) => format!("the role {}", role_name(role)),
             Caller::Service(name) => (*name).to_owned(),
             _ => "a client without credentials".to_owned(),
         }
@@ -271,8 +283,13 @@ impl Objection {
             return format!(r#""Resource":{}"#, Value::from(resource));
         }
         let principal = match &self.call.actor.caller {
+            // A key must name CloudWatch Logs with its region.
+            Caller::Service("logs.amazonaws.com") if self.action.starts_with("kms:") => {
+                json!({ "Service": format!("logs.{}.amazonaws.com", account.query.scope.region) })
+            }
             Caller::Service(name) => json!({ "Service": name }),
             Caller::Role(role) => json!({ "AWS": account.policies.role(account, role).map(|role| role.arn.clone()) }),
+            Caller::LinkedRole(arn) => json!({ "AWS": arn }),
             _ => json!("*"),
         };
         let mut fields = format!(r#""Principal":{principal}"#);

@@ -6,9 +6,12 @@ use drydock_model::arn::partition;
 use drydock_policy::{Arn, Decision, Layer, Policy, Principal, Refusal, Request, RolePolicies};
 use drydock_proto::control::Respect;
 
-use super::call::{ASSUME_ROLE, Call, Caller, Necessity, key_arn};
+use super::call::{ASSUME_ROLE, Call, Caller, LOG_DELIVERY, Necessity, key_arn};
 use super::resources::Guard;
 use crate::{Account, FindingResource};
+
+const NOT_PRINCIPAL_REMEDY: &str = "NotPrincipal can't exempt a role that has a permissions boundary. Deny the Principal \"*\" \
+                                    instead, with the condition ArnNotEquals on aws:PrincipalArn.";
 
 /// Why one action of a call isn't certainly allowed.
 #[derive(Debug)]
@@ -52,7 +55,7 @@ pub(super) fn certain_denial(account: &Account<'_>, call: &Call) -> Option<Strin
     let objection = objections(account, call).into_iter().find(|objection| objection.problem.is_certain())?;
     let scope = account.query.scope;
     let user = match &call.actor.caller {
-        Caller::Role(role) => {
+        Caller::Role(role) | Caller::LinkedRole(role) => {
             format!("arn:{}:sts::{}:assumed-role/{}/session", partition(&scope.region), scope.account, role_name(role))
         }
         Caller::Service(name) => (*name).to_owned(),
@@ -87,6 +90,9 @@ pub(super) fn objections(account: &Account<'_>, call: &Call) -> Vec<Objection> {
         account.policies.guard_on_aws(account, arn)
     };
     let judge = Judge { account, call, guard: &guard };
+    if let Some(objection) = judge.unusable_key() {
+        return vec![objection];
+    }
     let mut objections = Vec::new();
     for action in &call.actions {
         objections.extend(judge.objection(action));
@@ -107,12 +113,22 @@ impl Judge<'_, '_> {
         Objection { call: self.call.clone(), action: action.to_owned(), culprit, target, problem }
     }
 
+    fn unusable_key(&self) -> Option<Objection> {
+        let action = self.call.actions.first().filter(|_| self.call.needs_own_key)?;
+        if self.guard.is_key_of_aws() {
+            return Some(self.object(action, self.call.actor.owner.clone(), Problem::ManagedKey));
+        }
+        let key = self.guard.resource.clone().filter(|_| self.guard.is_disabled)?;
+        Some(self.object(action, key, Problem::DisabledKey))
+    }
+
     fn objection(&self, action: &str) -> Option<Objection> {
         let region = self.account.query.scope.region.as_str();
         let (culprit, problem) = match &self.call.actor.caller {
             Caller::Missing(resource, kind) => ((**resource).clone(), Problem::NoRole(kind)),
             Caller::UnknownInstances(resource) => ((**resource).clone(), Problem::UnknownInstanceRole),
             Caller::Role(role) => self.with_role(role, |role| self.of_role(role, action))?,
+            Caller::LinkedRole(arn) => self.of_linked_role(arn, action)?,
             Caller::Service(name) if action == ASSUME_ROLE => self.with_role(&self.guard.arn, |role| {
                 let decision = self.decide(Principal::Service { name, region }, action, &role.trust);
                 Some((role_resource(self.account, &role.arn), problem(decision, Layer::Resource)?))
@@ -120,7 +136,39 @@ impl Judge<'_, '_> {
             Caller::Service(name) => self.of_outsider(Principal::Service { name, region }, action)?,
             Caller::Anonymous => self.of_outsider(Principal::Anonymous, action)?,
         };
-        Some(self.object(action, culprit, problem))
+        let is_for_boundary = self.is_denied_for_boundary(action, &problem);
+        let mut objection = self.object(action, culprit, problem);
+        if is_for_boundary {
+            objection.call.remedy = Some(NOT_PRINCIPAL_REMEDY);
+        }
+        Some(objection)
+    }
+
+    /// Whether the resource's Deny would spare the role if it had no permissions boundary.
+    fn is_denied_for_boundary(&self, action: &str, problem: &Problem) -> bool {
+        let Caller::Role(role) = &self.call.actor.caller else { return false };
+        let is_explicit = |refusal: &Refusal| refusal.layer == Layer::Resource && refusal.statement.is_some();
+        matches!(problem, Problem::Denied(refusal) if is_explicit(refusal))
+            && self.account.policies.role(self.account, role).is_some_and(|role| {
+                let unbounded = RolePolicies { tags: role.tags.clone(), ..self.bare_role(&role.arn) };
+                let decision = self.decide(Principal::Role(&unbounded), action, &self.guard.policy);
+                role.boundary.is_some() && !matches!(&decision, Decision::Denied(refusal) if is_explicit(refusal))
+            })
+    }
+
+    /// A role of the account that has no policies.
+    fn bare_role(&self, arn: &str) -> RolePolicies {
+        let account = self.account.query.scope.account.clone();
+        RolePolicies { arn: arn.to_owned(), name: role_name(arn).to_owned(), account, ..RolePolicies::default() }
+    }
+
+    fn of_linked_role(&self, arn: &str, action: &str) -> Option<(FindingResource, Problem)> {
+        let (culprit, mut problem) = self.of_outsider(Principal::Role(&self.bare_role(arn)), action)?;
+        // Nobody can add to the role's own policies.
+        if let Problem::Denied(refusal) = &mut problem {
+            refusal.layer = Layer::Resource;
+        }
+        Some((culprit, problem))
     }
 
     fn with_role(
@@ -235,7 +283,7 @@ impl Judge<'_, '_> {
         let key = self.guard.key.as_deref().filter(|key| !key.is_empty());
         let is_service = matches!(self.call.actor.caller, Caller::Service(_));
         let (Some(key), Some(resource), Some(key_actions)) =
-            (key, &self.guard.resource, key_actions(action, is_service))
+            (key, &self.guard.resource, key_actions(action, &self.call.actor.caller))
         else {
             return Vec::new();
         };
@@ -285,13 +333,15 @@ impl Judge<'_, '_> {
 }
 
 /// What the caller of an action needs from the key of an encrypted resource.
-fn key_actions(action: &str, is_service: bool) -> Option<&'static [&'static str]> {
+fn key_actions(action: &str, caller: &Caller) -> Option<&'static [&'static str]> {
+    // An Application Load Balancer can't write to such a bucket whatever the key's policy says, which is a finding of its own.
+    let can_encrypt_objects = !matches!(caller, Caller::Service(name) if *name != LOG_DELIVERY);
     match action {
         "sqs:SendMessage" | "sns:Publish" => Some(&["kms:GenerateDataKey", "kms:Decrypt"]),
         "sqs:ReceiveMessage" | "secretsmanager:GetSecretValue" | "ssm:GetParameters" | "s3:GetObject" => {
             Some(&["kms:Decrypt"])
         }
-        "s3:PutObject" if !is_service => Some(&["kms:GenerateDataKey"]),
+        "s3:PutObject" if can_encrypt_objects => Some(&["kms:GenerateDataKey"]),
         _ => None,
     }
 }

@@ -20,9 +20,12 @@ use crate::{Account, Report, Unreadable, Workload};
 
 pub(crate) fn examine(account: &Account<'_>, report: &mut Report) -> Result<(), Unreadable> {
     let (mut calls, mut completeness) = calls::beside_tasks(account);
+    completeness = completeness.and(calls::of_stored_settings(account, &mut calls));
     match account.workloads() {
         Ok(workloads) => {
             calls.extend(workloads.iter().flat_map(|workload| calls::of_workload(account, workload)));
+            let to_keys: Vec<_> = calls.iter().filter_map(|call| calls::of_stream(account, call)).collect();
+            calls.extend(to_keys);
             calls.extend(recorded::calls(account, workloads, &calls));
         }
         Err(error) => completeness = Err(error),
@@ -89,4 +92,34 @@ pub fn endpoint_policy(
     account.policies.guard(account, resource).add_keys(account, &mut context);
     Request { principal, action, resource: Some(resource), context: &context }
         .decide_at_endpoint(&Policy::parse("the endpoint's policy", policy))
+}
+
+/// Like [`endpoint_policy`], for a URL that one of AWS's own accounts has signed for a resource of its own.
+pub(crate) fn endpoint_policy_for_aws(account: &Account<'_>, policy: &str, action: &str, resource: &str) -> Decision {
+    const ACCOUNT_DIGITS: usize = 12;
+    const OF_AWS: &str = "aws";
+    let scope = account.query.scope;
+    let mut numbers = policy.split(|letter: char| !letter.is_ascii_digit());
+    // The ids of those accounts aren't published, so any other account in the policy may be one of them.
+    if numbers.any(|number| number.len() == ACCOUNT_DIGITS && number != scope.account) {
+        return endpoint_policy(account, policy, None, action, resource);
+    }
+    let parsed = Policy::parse("the endpoint's policy", policy);
+    let decide = |organization: Option<&str>| {
+        let mut context = call::common_keys(account);
+        for key in ["aws:PrincipalAccount", "aws:ResourceAccount", "s3:ResourceAccount"] {
+            context.set(key, OF_AWS);
+        }
+        for key in ["aws:PrincipalOrgID", "aws:ResourceOrgID", "aws:PrincipalOrgPaths", "aws:ResourceOrgPaths"] {
+            context.set_all(key, organization);
+        }
+        Request { principal: Principal::Unknown, action, resource: Some(resource), context: &context }
+            .decide_at_endpoint(&parsed)
+    };
+    match (decide(Some(OF_AWS)), decide(None)) {
+        (Decision::Allowed, Decision::Allowed) => Decision::Allowed,
+        (denial @ Decision::Denied(_), Decision::Denied(_)) => denial,
+        (Decision::Undecided(doubt), _) | (_, Decision::Undecided(doubt)) => Decision::Undecided(doubt),
+        _ => Decision::Undecided("AWS's own account may belong to an organization".to_owned()),
+    }
 }

@@ -11,12 +11,12 @@ use serde_json::{Value, json};
 
 use super::call::{regional_arn, s3_arn};
 use super::calls::Fleet;
+use crate::stored::in_use::BUCKET_ENCRYPTION;
 use crate::{Account, FindingResource, is_placeholder};
 
 /// A file system without a policy admits every client that can reach it.
 const OPEN_FILE_SYSTEM: &str =
     r#"{ "Statement": { "Effect": "Allow", "Principal": "*", "Action": "elasticfilesystem:Client*" } }"#;
-const BUCKET_ENCRYPTION: &str = "/ServerSideEncryptionConfiguration/Rules/0/ApplyServerSideEncryptionByDefault";
 
 /// The policies that a check has read so far.
 pub(crate) struct Policies {
@@ -87,6 +87,10 @@ impl Policies {
 }
 
 impl Guard {
+    pub(super) fn is_key_of_aws(&self) -> bool {
+        self.is_managed_key || self.arn.contains(":alias/aws/")
+    }
+
     /// Adds the condition keys that follow from the resource.
     pub(super) fn add_keys(&self, account: &Account<'_>, context: &mut Context) {
         let Some(arn) = Arn::parse(&self.arn) else { return };

@@ -53,7 +53,7 @@ pub(crate) const KINDS: &[Kind] = &[
         id: "logGroupArn",
         name: "logGroupName",
         settings: &[
-            Setting::at("kmsKeyId", "the logs aren't encrypted, and the key's policy isn't evaluated"),
+            Setting::at("kmsKeyId", "the logs aren't encrypted"),
             Setting::at("logGroupClass", "most limits of the class don't apply").unless(&["STANDARD"]),
             Setting::at("dataProtectionStatus", "nothing is masked or audited"),
             Setting::at("indexPolicy", "queries read every event"),

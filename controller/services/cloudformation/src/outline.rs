@@ -35,6 +35,10 @@ pub struct Outline {
     pub empty_values: Vec<Vec<String>>,
     /// AWS's refusal of the section `Mappings`.
     pub mapping_mistake: Option<String>,
+    /// The keys that AWS refuses in that section, each after the name of its mapping.
+    pub misspelled_mapping_keys: Vec<(String, String)>,
+    /// The resources that have a `Description` beside their `Type`.
+    pub described: Vec<String>,
     /// The resources that SAM has generated, with the logical ids of their sources.
     pub origins: BTreeMap<String, String>,
 }
@@ -51,6 +55,12 @@ impl Outline {
             races: ordering::races(&planned),
             hooks: drydock_kit::resources::entries(&template.root["Hooks"]).map(|(name, _)| name.clone()).collect(),
             mapping_mistake: template.misshapen_mapping().map(|problem| problem.with_line(template.body)),
+            misspelled_mapping_keys: template.misspelled_mapping_keys(),
+            described: planned
+                .iter()
+                .map(|resource| resource.logical_id.clone())
+                .filter(|id| template.root["Resources"][id].get("Description").is_some())
+                .collect(),
             empty_values: template.empty_values(),
             origins: template.origins.clone(),
             planned,

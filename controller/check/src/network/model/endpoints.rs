@@ -15,9 +15,16 @@ use crate::{describe, is_placeholder, permissions};
 const POLICY_STEP: &str = "endpoint policy";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
+enum Caller {
+    /// `None` if the role isn't known.
+    Role(Option<String>),
+    /// One of AWS's own accounts has signed the URL.
+    Aws,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
 struct Call {
-    /// `None` if the caller isn't known, or is one of AWS's own principals.
-    role: Option<String>,
+    caller: Caller,
     action: &'static str,
     resource: String,
 }
@@ -53,10 +60,16 @@ impl AwsService {
 
     pub(crate) fn calling(mut self, role: Option<&str>, actions: &[&'static str], resource: &str) -> Self {
         self.calls.extend(actions.iter().map(|action| Call {
-            role: role.map(str::to_owned),
+            caller: Caller::Role(role.map(str::to_owned)),
             action,
             resource: resource.to_owned(),
         }));
+        self
+    }
+
+    /// A call on a resource of AWS's own, through a URL that AWS has signed.
+    pub(crate) fn presigned(mut self, action: &'static str, resource: &str) -> Self {
+        self.calls.push(Call { caller: Caller::Aws, action, resource: resource.to_owned() });
         self
     }
 
@@ -223,25 +236,35 @@ impl Trace<'_, '_> {
 impl Model<'_, '_> {
     fn refusals(self, endpoint: &Endpoint, service: &AwsService) -> Vec<Fault> {
         let owner = &endpoint.party.resource;
-        let refusal = |Call { role, action, resource }: &Call| {
-            let reason =
-                match permissions::endpoint_policy(self.account, &endpoint.policy, role.as_deref(), action, resource) {
-                    Decision::Allowed => return None,
-                    Decision::Undecided(reason) => reason,
-                    Decision::Denied(reason) => {
-                        let fault = Fault::new(
-                            &ENDPOINT_POLICY,
-                            owner,
-                            "The endpoint's policy doesn't allow a call that is needed.",
-                        )
-                        .evidence(format!("The call {action} on {resource} is denied, because {reason}."));
-                        return Some(
-                            fault.fix_by_adding("In the endpoint's policy, allow", format!("{action} on {resource}")),
+        let refusal = |Call { caller, action, resource }: &Call| {
+            let decision = match caller {
+                Caller::Role(role) => {
+                    permissions::endpoint_policy(self.account, &endpoint.policy, role.as_deref(), action, resource)
+                }
+                Caller::Aws => permissions::endpoint_policy_for_aws(self.account, &endpoint.policy, action, resource),
+            };
+            match decision {
+                Decision::Allowed => None,
+                Decision::Undecided(reason) => {
+                    let fault =
+                        Fault::unknown(owner, "Drydock can't decide whether the endpoint's policy allows a call.");
+                    Some(fault.evidence(format!("The call {action} isn't checked, because {reason}.")))
+                }
+                Decision::Denied(reason) => {
+                    let mut fault = Fault::new(
+                        &ENDPOINT_POLICY,
+                        owner,
+                        "The endpoint's policy doesn't allow a call that is needed.",
+                    )
+                    .evidence(format!("The call {action} on {resource} is denied, because {reason}."));
+                    if *caller == Caller::Aws {
+                        fault = fault.evidence(
+                            "Both the bucket and the principal that signs the call belong to AWS, not to your account.",
                         );
                     }
-                };
-            let fault = Fault::unknown(owner, "Drydock can't decide whether the endpoint's policy allows a call.");
-            Some(fault.evidence(format!("The call {action} isn't checked, because {reason}.")))
+                    Some(fault.fix_by_adding("In the endpoint's policy, allow", format!("{action} on {resource}")))
+                }
+            }
         };
         service.calls.iter().filter_map(refusal).collect()
     }

@@ -1,10 +1,10 @@
 //! The connections of the programs that AWS runs in a VPC: ECS's agent, ECS Exec, Service Connect's proxy, FireLens, builds,
-//! and the functions behind custom resources.
+//! and the functions behind custom resources and rotations.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use drydock_proto::ecs::{ExecuteCommandLogging, LogConfiguration, LogDriver};
+use drydock_proto::ecs::{LogConfiguration, LogDriver};
 use drydock_state::service_connect;
 use serde_json::Value;
 
@@ -16,7 +16,8 @@ use crate::network::model::{AwsService, Destination, Model};
 use crate::network::packets::Traffic;
 use crate::network::party::Party;
 use crate::network::placement::Placement;
-use crate::{FindingResource, Unreadable};
+use crate::stored::in_use;
+use crate::{FindingResource, Unreadable, describe};
 
 const CHANNEL_ACTIONS: [&str; 4] = [
     "ssmmessages:CreateControlChannel",
@@ -95,14 +96,26 @@ pub(crate) fn exec(model: Model<'_, '_>, placement: &Placement<'_>) -> Option<Re
     })
 }
 
-fn exec_logs(model: Model<'_, '_>, placement: &Placement<'_>) -> Option<Requirement> {
-    let workload = placement.workload;
-    let settings = workload.cluster.document.configuration.as_ref()?.execute_command_configuration.as_ref()?;
-    let has_log_group = !settings.log_configuration.as_ref()?.cloud_watch_log_group_name().is_empty();
-    (workload.has_exec && has_log_group && settings.logging() == ExecuteCommandLogging::Override).then(|| {
-        let logs = Destination::Service(regional(model, "logs"));
-        from_task(placement, logs, "uploads the logs of ECS Exec", "The sessions' logs never arrive.")
-    })
+/// The connections for the cluster's settings of ECS Exec.
+fn of_sessions(model: Model<'_, '_>, placement: &Placement<'_>) -> Vec<Requirement> {
+    const NOT_LOGGED: &str = "The sessions' logs never arrive.";
+    let logs = in_use::session_logs(placement.workload);
+    let connections = [
+        (
+            in_use::exec(placement.workload).map(|exec| exec.kms_key_id()),
+            "kms",
+            "gets the keys of ECS Exec's sessions from KMS",
+            "No session of ECS Exec starts.",
+        ),
+        (logs.map(|logs| logs.cloud_watch_log_group_name()), "logs", "uploads the logs of ECS Exec", NOT_LOGGED),
+        (logs.map(|logs| logs.s3_bucket_name()), "s3", "uploads the logs of ECS Exec to S3", NOT_LOGGED),
+    ];
+    let needed = connections.into_iter().filter(|(setting, ..)| setting.is_some_and(|value| !value.is_empty()));
+    needed
+        .map(|(_, service, purpose, symptom)| {
+            from_task(placement, Destination::Service(regional(model, service)), purpose, symptom)
+        })
+        .collect()
 }
 
 /// Where an output of Fluent Bit or Fluentd sends logs. Their options ignore case.
@@ -128,7 +141,7 @@ fn firelens_output(model: Model<'_, '_>, log: &LogConfiguration) -> Option<(Dest
 /// The connections of the programs that run beside a task's containers.
 pub(super) fn sidecars(model: Model<'_, '_>, placement: &Placement<'_>) -> Vec<Requirement> {
     let mut requirements: Vec<Requirement> =
-        exec(model, placement).into_iter().chain(exec_logs(model, placement)).collect();
+        exec(model, placement).into_iter().chain(of_sessions(model, placement)).collect();
     // On EC2, the instance's agent relays this connection.
     if placement.is_fargate() && placement.revision().and_then(service_connect::configuration).is_some() {
         let destination = Destination::Service(regional(model, "ecs-agent"));
@@ -210,4 +223,22 @@ pub(super) fn custom_resources(model: Model<'_, '_>) -> Result<Vec<Requirement>,
             .between(function.interfaces(), [Destination::Service(regional(model, "s3"))])
     };
     Ok(read_functions(model.account)?.iter().filter(is_provider).map(require).collect())
+}
+
+pub(super) fn rotations(model: Model<'_, '_>) -> Result<Vec<Requirement>, Unreadable> {
+    let rotations = in_use::rotations(model.account);
+    if rotations.is_empty() {
+        return Ok(Vec::new());
+    }
+    let functions = read_functions(model.account)?;
+    let require = |rotation: &in_use::Rotation| {
+        let function = functions.iter().find(|function| function.resource.name == rotation.function.function_name)?;
+        let purpose = format!("rotates {} through Secrets Manager", describe(&rotation.secret));
+        let symptom = "The function times out, so the secret is never rotated.";
+        let mut requirement = Requirement::new(&function.resource, &purpose, BrokenFeature, symptom)
+            .between(function.interfaces(), [Destination::Service(regional(model, "secretsmanager"))]);
+        requirement.victims.push(rotation.secret.clone());
+        Some(requirement)
+    };
+    Ok(rotations.iter().filter_map(require).collect())
 }

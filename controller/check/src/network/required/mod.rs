@@ -4,6 +4,7 @@ pub(super) mod agents;
 pub(super) mod balancers;
 pub(super) mod calls;
 mod settings;
+mod sign_in;
 pub(super) mod start;
 
 use super::callees::Callees;
@@ -118,6 +119,8 @@ pub(super) fn examine(model: Model<'_, '_>, faults: &mut Faults) -> Result<(), U
         judge(model, agents::builds(model, &project), faults);
     }
     judge(model, agents::custom_resources(model)?, faults);
+    judge(model, agents::rotations(model)?, faults);
+    sign_in::examine(model, faults)?;
     let callees = Callees::new(model, &placements)?;
     settings::examine_zones(model, &placements, &callees, faults);
     calls::examine(model, &placements, &callees, faults)

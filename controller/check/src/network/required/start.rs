@@ -90,7 +90,7 @@ impl Agent<'_> {
         // Only ECR's dual-stack names have `dkr-ecr` in them.
         registry.needs_ipv4 = !image.contains(".dkr-ecr");
         let objects = format!("arn:{}:s3:::prod-{region}-starport-layer-bucket/*", partition(region));
-        let layers = AwsService::new("s3", region).calling(None, &["s3:GetObject"], &objects);
+        let layers = AwsService::new("s3", region).presigned("s3:GetObject", &objects);
         let layer_error = "CannotPullContainerError: ref pull has been retried 5 time(s): failed to copy: httpReadSeeker: failed open: \
                            failed to do request: dial tcp: i/o timeout";
         let purpose = if region == self.region {

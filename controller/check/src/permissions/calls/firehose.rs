@@ -24,10 +24,14 @@ pub(super) fn of_streams(account: &Account<'_>, calls: &mut Vec<Call>) -> Result
         let owner =
             account.resource("AWS::KinesisFirehose::DeliveryStream", &arn, &text(&stream["DeliveryStreamName"]));
         let service = Actor::service(account, &owner, "firehose.amazonaws.com").source(&arn);
-        for Use { role, purpose, actions, resource } in uses(&stream) {
+        for Use { role, purpose, actions, resource, key } in uses(&stream) {
             // Firehose passes the account as the external id.
             calls.push(service.assumes(&START, role).with_key("sts:ExternalId", &account.query.scope.account));
-            calls.push(Actor::role(account, &owner, role).calls(purpose, actions, &resource));
+            let actor = Actor::role(account, &owner, role);
+            calls.push(actor.calls(purpose, actions, &resource));
+            let via_s3 = format!("s3.{}.amazonaws.com", account.query.scope.region);
+            let encryption = key.and_then(|key| actor.uses_key(account, purpose, "kms:GenerateDataKey", key));
+            calls.extend(encryption.map(|call| call.with_key("kms:ViaService", &via_s3)));
         }
     }
     Ok(())
@@ -39,6 +43,8 @@ struct Use<'a> {
     purpose: &'static Purpose,
     actions: &'static str,
     resource: String,
+    /// The KMS key with which the role encrypts objects.
+    key: Option<&'a str>,
 }
 
 fn of_source(source: &Value) -> Option<Use<'_>> {
@@ -48,13 +54,15 @@ fn of_source(source: &Value) -> Option<Use<'_>> {
         purpose: &SOURCE,
         actions,
         resource: text(&source["KinesisStreamARN"]),
+        key: None,
     })
 }
 
 fn of_bucket(bucket: &Value) -> Option<Use<'_>> {
     let prefix = text(&bucket["Prefix"]);
     let resource = format!("{}/{}*", bucket["BucketARN"].as_str()?, prefix.split("!{").next()?);
-    Some(Use { role: bucket["RoleARN"].as_str()?, purpose: &BUCKET, actions: "s3:PutObject", resource })
+    let key = bucket["EncryptionConfiguration"]["KMSEncryptionConfig"]["AWSKMSKeyARN"].as_str();
+    Some(Use { role: bucket["RoleARN"].as_str()?, purpose: &BUCKET, actions: "s3:PutObject", resource, key })
 }
 
 fn of_processor<'a>(processor: &'a Value, destination: &'a Value) -> Option<Use<'a>> {
@@ -64,6 +72,7 @@ fn of_processor<'a>(processor: &'a Value, destination: &'a Value) -> Option<Use<
         purpose: &TRANSFORM,
         actions: "lambda:InvokeFunction",
         resource: text(parameter(processor, "LambdaArn")?),
+        key: None,
     })
 }
 

@@ -1,10 +1,11 @@
-//! The calls that ECS makes with infrastructure roles: for EBS volumes, Managed Instances, Express services and gateways.
+//! The calls that ECS makes with infrastructure roles: for EBS volumes, TLS, Managed Instances, Express services and gateways.
 //!
 //! AWS doesn't list these calls. They are inferred from its managed policies, and are only those that a feature can't do without.
 
 use drydock_model::arn::partition;
 use drydock_model::ebs::{CREATED_TAG, MANAGED_TAG};
 use drydock_proto::ecs::{Gateway, ResourceManagementType};
+use drydock_state::service_connect;
 
 use super::instances::role_in_profile;
 use crate::Consequence::{BrokenFeature, NeverSteady};
@@ -25,6 +26,12 @@ const ENCRYPTION: Purpose =
 const RELEASE: Purpose =
     Purpose::new(BrokenFeature, "release a volume", "The volumes of stopped tasks remain, and are still billed.")
         .granted_by(VOLUME_POLICY);
+const TLS: Purpose = Purpose::new(
+    NeverSteady,
+    "get certificates for Service Connect",
+    "The proxies get no certificate, so the deployment never finishes.",
+)
+.granted_by("service-role/AmazonECSInfrastructureRolePolicyForServiceConnectTransportLayerSecurity");
 const LAUNCH: Purpose =
     Purpose::new(NeverSteady, "launch instances", "The capacity provider launches no instance, so no task starts.")
         .granted_by("AmazonECSInfrastructureRolePolicyForManagedInstances");
@@ -111,6 +118,11 @@ pub(super) fn of_volume(account: &Account<'_>, workload: &Workload<'_>) -> Vec<C
     calls.extend(encryption(&builder, volume.kms_key_id()));
     calls.iter_mut().for_each(|call| call.stops_task = true);
 
+    // The cluster's key is stored only, so it stops no task here.
+    let storage = workload.cluster.document.configuration.iter().flat_map(|all| &all.managed_storage_configuration);
+    if volume.kms_key_id().is_empty() && volume.encrypted != Some(false) {
+        calls.extend(storage.filter_map(|storage| encryption(&builder, storage.kms_key_id())));
+    }
     calls.push(on_volume(&RELEASE, "ec2:DetachVolume"));
     if volume.termination_policy.as_ref().is_none_or(|policy| policy.delete_on_termination != Some(false)) {
         calls.push(on_volume(&RELEASE, "ec2:DeleteVolume"));
@@ -132,6 +144,27 @@ fn encryption(builder: &Builder<'_, '_>, key: &str) -> Option<Call> {
         .with_key("kms:EncryptionContextKeys", "aws:ebs:id")
         .with_key("kms:GrantIsForAWSResource", "true");
     (!guard.is_managed_key).then_some(call)
+}
+
+/// The calls that give Service Connect's proxies their certificates.
+pub(super) fn of_tls(account: &Account<'_>, workload: &Workload<'_>) -> Vec<Call> {
+    let Starter::Service(_, revision) = workload.starter else { return Vec::new() };
+    let offers = service_connect::configuration(revision).into_iter().flat_map(|connect| &connect.services);
+    let mut calls = Vec::new();
+    for tls in offers.filter_map(|offer| offer.tls.as_ref()).filter(|tls| !tls.role_arn().is_empty()) {
+        let builder = Builder::new(account, &workload.resource, tls.role_arn());
+        calls.push(builder.assumption(&TLS));
+        let creation = builder.on_created(&TLS, "secretsmanager:CreateSecret", "secret:ecs-sc!*");
+        calls.push(with_tag(creation, CREATED_TAG, &workload.resource.id));
+        for authority in tls.issuer_certificate_authority.iter().flat_map(|issuer| &issuer.aws_pca_authority_arn) {
+            let template =
+                format!("arn:{}:acm-pca:::template/EndEntityCertificate/V1", partition(&account.query.scope.region));
+            let issuing = builder.actor.calls(&TLS, "acm-pca:IssueCertificate", authority);
+            // Drydock has no private authorities, so it assumes that this one has the tag that AWS's policy demands.
+            calls.push(with_tag(issuing, MANAGED_TAG, "true").with_key("acm-pca:TemplateArn", &template));
+        }
+    }
+    calls
 }
 
 /// The calls for all capacity providers, gateways and Express services.

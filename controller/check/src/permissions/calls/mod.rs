@@ -7,22 +7,27 @@ mod firehose;
 mod functions;
 mod infrastructure;
 mod instances;
+mod keys;
+mod monitoring;
 mod notifications;
 mod operations;
 mod pipelines;
 mod targets;
 mod task_role;
 mod task_start;
+mod upkeep;
 mod workflows;
 
 pub(super) use instances::Fleet;
+pub(super) use keys::of_stream;
 pub(super) use notifications::of_bucket;
 pub(super) use task_role::{exec_channels, task_actors};
 
 use drydock_policy::Arn;
 
 use super::call::{Actor, Call, Purpose, regional_arn};
-use crate::{Account, Unreadable, Workload};
+use super::judge::objections;
+use crate::{Account, Unreadable, Workload, needs};
 
 type List = fn(&Account<'_>, &mut Vec<Call>) -> Result<(), Unreadable>;
 
@@ -47,6 +52,29 @@ const LISTS: &[List] = &[
     pipelines::of_pipelines,
 ];
 
+/// No delivery depends on these, so `like_aws` never reads them.
+const OF_STORED_SETTINGS: &[List] = &[
+    keys::of_launch_templates,
+    keys::of_buses,
+    keys::of_workflows,
+    keys::of_signed_zones,
+    monitoring::of_flow_logs,
+    monitoring::of_databases,
+    monitoring::of_api_account,
+    upkeep::of_replications,
+];
+
+/// Adds the calls for the settings that have no effect here, and that belong to no workload.
+pub(super) fn of_stored_settings(account: &Account<'_>, calls: &mut Vec<Call>) -> Result<(), Unreadable> {
+    calls.extend(keys::of_log_groups(account));
+    calls.extend(upkeep::of_rotations(account));
+    let mut completeness = Ok(());
+    for list in OF_STORED_SETTINGS {
+        completeness = completeness.and(list(account, calls));
+    }
+    completeness
+}
+
 /// The calls that belong to no workload. A service that can't be read doesn't keep the others from being listed.
 pub(super) fn beside_tasks(account: &Account<'_>) -> (Vec<Call>, Result<(), Unreadable>) {
     let mut calls = Vec::new();
@@ -59,11 +87,13 @@ pub(super) fn beside_tasks(account: &Account<'_>) -> (Vec<Call>, Result<(), Unre
 
 /// The calls for a workload, in the order in which a task's start makes them.
 pub(super) fn of_workload(account: &Account<'_>, workload: &Workload<'_>) -> Vec<Call> {
-    let needs = crate::needs::of(account, workload);
+    let needs = needs::of(account, workload);
     let mut calls = infrastructure::of_volume(account, workload);
+    calls.extend(keys::of_ephemeral_storage(account, workload));
     calls.extend(task_start::calls(account, workload, &needs));
     calls.extend(task_role::calls(account, workload, &needs));
     calls.extend(deployments::of_service(account, workload));
+    calls.extend(infrastructure::of_tls(account, workload));
     calls
 }
 
@@ -123,11 +153,15 @@ fn read_secret(account: &Account<'_>, actor: &Actor, purpose: &'static Purpose, 
     let is_whole = id.starts_with("arn:") || crate::is_placeholder(id);
     let arn = if is_whole { id.to_owned() } else { regional_arn(account, "secretsmanager", &format!("secret:{id}")) };
     let with_suffix = format!("{arn}-??????");
-    let may_have_suffix = is_whole && arn.rsplit_once('-').is_some_and(|(_, suffix)| suffix.len() == "??????".len());
-    if may_have_suffix || crate::is_placeholder(id) {
+    if crate::is_placeholder(id) {
         return read(&arn).or_on(with_suffix);
     }
-    read(&with_suffix)
+    if !is_whole || !needs::ends_like_suffix(&arn) {
+        return read(&with_suffix);
+    }
+    // Secrets Manager takes such an ARN for a complete one. A policy that adds a suffix shows that its author didn't.
+    let is_meant_as_partial = objections(account, &read(&with_suffix)).is_empty();
+    Call { remedy: is_meant_as_partial.then_some(needs::COMPLETE_ARN_FIX), ..read(&arn) }
 }
 
 /// Pulls need no `ecr:BatchCheckLayerAvailability`, which AWS's policy AmazonEC2ContainerRegistryPullOnly lacks too.

@@ -1,7 +1,5 @@
 //! The deliveries that topics, alarms, buckets, log groups and load balancers make, mostly under their service's own name.
 
-use std::collections::BTreeMap;
-
 use drydock_kit::resources::items;
 use drydock_policy::Arn;
 use serde::Deserialize;
@@ -9,7 +7,8 @@ use serde_json::{Value, json};
 
 use super::{log_group_arn, send};
 use crate::Consequence::{BrokenFeature, Refused};
-use crate::permissions::call::{Actor, Call, Purpose, regional_arn, s3_arn};
+use crate::permissions::call::{Actor, Call, LOG_DELIVERY, Purpose, regional_arn, s3_arn};
+use crate::stored::in_use;
 use crate::{Account, Unreadable};
 
 const SUBSCRIBER: Purpose = Purpose::new(
@@ -198,55 +197,23 @@ pub(super) fn of_target_groups(account: &Account<'_>, calls: &mut Vec<Call>) -> 
     Ok(())
 }
 
-#[derive(Deserialize)]
-#[serde(rename_all = "PascalCase")]
-struct Balancer {
-    load_balancer_arn: String,
-    load_balancer_name: String,
-    r#type: String,
-}
-
-#[derive(Deserialize)]
-#[serde(rename_all = "PascalCase")]
-struct Attribute {
-    key: String,
-    #[serde(default)]
-    value: String,
-}
-
 pub(super) fn of_access_logs(account: &Account<'_>, calls: &mut Vec<Call>) -> Result<(), Unreadable> {
-    for balancer in
-        account.list::<Balancer>("elasticloadbalancingv2:DescribeLoadBalancers", json!({}), "LoadBalancers")?
-    {
-        let arn = &balancer.load_balancer_arn;
-        let owner = account.resource("AWS::ElasticLoadBalancingV2::LoadBalancer", arn, &balancer.load_balancer_name);
-        let request = json!({ "LoadBalancerArn": arn });
-        let attributes: Vec<Attribute> =
-            account.list("elasticloadbalancingv2:DescribeLoadBalancerAttributes", request, "Attributes")?;
-        let attributes: BTreeMap<_, _> =
-            attributes.into_iter().map(|attribute| (attribute.key, attribute.value)).collect();
-        for kind in ["access_logs", "connection_logs"] {
-            let setting = |name: &str| {
-                attributes.get(&format!("{kind}.s3.{name}")).map(String::as_str).filter(|value| !value.is_empty())
-            };
-            let (Some("true"), Some(bucket)) = (setting("enabled"), setting("bucket")) else { continue };
-            let bucket = s3_arn(account, bucket);
-            let actor = if balancer.r#type == "network" {
-                let actor = Actor::service(account, &owner, "delivery.logs.amazonaws.com")
-                    .source(&regional_arn(account, "logs", "*"));
-                calls.push(actor.calls(&ACCESS_LOGS, "s3:GetBucketAcl", &bucket));
-                actor
-            } else {
-                Actor::service(account, &owner, "logdelivery.elasticloadbalancing.amazonaws.com").source(arn)
-            };
-            let folder = setting("prefix").map_or_else(|| bucket.clone(), |prefix| format!("{bucket}/{prefix}"));
-            let objects = format!("{folder}/AWSLogs/{}/*", account.query.scope.account);
-            calls.push(
-                actor
-                    .calls(&ACCESS_LOGS, "s3:PutObject", &objects)
-                    .with_key("s3:x-amz-acl", "bucket-owner-full-control"),
-            );
-        }
+    for log in in_use::balancer_logs(account)? {
+        let bucket = s3_arn(account, &log.bucket);
+        let actor = if log.is_network {
+            let actor =
+                Actor::service(account, &log.balancer, LOG_DELIVERY).source(&regional_arn(account, "logs", "*"));
+            calls.push(actor.calls(&ACCESS_LOGS, "s3:GetBucketAcl", &bucket));
+            actor
+        } else {
+            Actor::service(account, &log.balancer, "logdelivery.elasticloadbalancing.amazonaws.com")
+                .source(&log.balancer.id)
+        };
+        let folder = log.prefix.map_or_else(|| bucket.clone(), |prefix| format!("{bucket}/{prefix}"));
+        let objects = format!("{folder}/AWSLogs/{}/*", account.query.scope.account);
+        calls.push(
+            actor.calls(&ACCESS_LOGS, "s3:PutObject", &objects).with_key("s3:x-amz-acl", "bucket-owner-full-control"),
+        );
     }
     Ok(())
 }

@@ -1,16 +1,16 @@
 //! The calls that ECS's own parts of a task make with the task role: ECS Exec, EFS and FireLens.
 
 use drydock_proto::ecs::{
-    EfsAuthorizationConfigIam, EfsTransitEncryption, EfsVolumeConfiguration, ExecuteCommandLogging, LaunchType,
-    LogConfiguration, LogDriver,
+    EfsAuthorizationConfigIam, EfsTransitEncryption, EfsVolumeConfiguration, LaunchType, LogConfiguration, LogDriver,
 };
 
-use super::task_start::{download, unless_group_exists};
+use super::task_start::{locate_bucket, unless_group_exists};
 use super::{instances, log_group_arn, on_all_logs, on_log_group, write_logs};
 use crate::Consequence::{BrokenFeature, NeverSteady, Refused};
 use crate::needs::{Need, Needed};
 use crate::permissions::call::{Actor, Call, Caller, Purpose, regional_arn, s3_arn};
 use crate::permissions::judge::objections;
+use crate::stored::in_use;
 use crate::{Account, Starter, Workload};
 
 const CHANNEL_ACTIONS: &str = "ssmmessages:CreateControlChannel ssmmessages:CreateDataChannel ssmmessages:OpenControlChannel ssmmessages:OpenDataChannel";
@@ -20,6 +20,13 @@ const EXEC: Purpose = Purpose::new(
     "use ECS Exec",
     "Commands fail with `TargetNotConnectedException`. Without a task role, ECS refuses to start the tasks because \
      `a valid taskRoleArn is not being used`.",
+);
+const EXEC_KEY: Purpose =
+    Purpose::new(BrokenFeature, "encrypt the sessions of ECS Exec", "No session of ECS Exec starts.");
+const EXEC_BUCKET: Purpose = Purpose::new(
+    BrokenFeature,
+    "test the encryption of the sessions' bucket",
+    "Commands fail with `unable to validate encryption on Amazon S3 bucket`.",
 );
 const EXEC_LOGS: Purpose =
     Purpose::new(BrokenFeature, "log the sessions of ECS Exec", "The sessions of ECS Exec aren't logged.");
@@ -58,12 +65,7 @@ pub(in crate::permissions) fn exec_channels(account: &Account<'_>, workload: &Wo
 pub(super) fn calls(account: &Account<'_>, workload: &Workload<'_>, needs: &[Need<'_>]) -> Vec<Call> {
     let mut calls = if workload.has_exec { exec_channels(account, workload) } else { Vec::new() };
     for actor in &task_actors(account, workload) {
-        if let Some(group) = session_log_group(workload).filter(|_| workload.has_exec) {
-            let arn = log_group_arn(account, group);
-            calls.push(on_all_logs(account, actor, &EXEC_LOGS, "logs:DescribeLogGroups"));
-            calls.push(on_log_group(actor, &EXEC_LOGS, "logs:DescribeLogStreams", &arn));
-            calls.push(write_logs(actor, &EXEC_LOGS, &arn, "*"));
-        }
+        calls.extend(of_sessions(account, workload, actor));
         for need in needs {
             match need.resource {
                 Needed::FileSystem { volume, is_read_only } => {
@@ -83,17 +85,39 @@ pub(super) fn calls(account: &Account<'_>, workload: &Workload<'_>, needs: &[Nee
             .filter(|container| container.firelens_configuration.is_some());
         for variable in routers.flat_map(|router| &router.environment) {
             if variable.name().starts_with("aws_fluent_bit_init_s3_") && variable.value().starts_with("arn:") {
-                calls.extend(download(actor, &ROUTER_FILE, variable.value()));
+                calls.push(actor.calls(&ROUTER_FILE, "s3:GetObject", variable.value()));
+                calls.push(locate_bucket(actor, &ROUTER_FILE, variable.value()));
             }
         }
     }
     calls
 }
 
-fn session_log_group<'a>(workload: &Workload<'a>) -> Option<&'a str> {
-    let exec = workload.cluster.document.configuration.as_ref()?.execute_command_configuration.as_ref()?;
-    let group = exec.log_configuration.as_ref()?.cloud_watch_log_group_name();
-    (exec.logging() == ExecuteCommandLogging::Override && !group.is_empty()).then_some(group)
+/// The calls for the cluster's settings of ECS Exec. The agent never calls `s3:GetBucketLocation`, although the guide lists it.
+fn of_sessions(account: &Account<'_>, workload: &Workload<'_>, actor: &Actor) -> Vec<Call> {
+    let key = in_use::exec(workload).map_or("", |exec| exec.kms_key_id());
+    let mut calls = Vec::from_iter(actor.uses_key(account, &EXEC_KEY, "kms:Decrypt", key));
+    let Some(logs) = in_use::session_logs(workload) else { return calls };
+    if !logs.cloud_watch_log_group_name().is_empty() {
+        let arn = log_group_arn(account, logs.cloud_watch_log_group_name());
+        calls.push(on_all_logs(account, actor, &EXEC_LOGS, "logs:DescribeLogGroups"));
+        calls.push(on_log_group(actor, &EXEC_LOGS, "logs:DescribeLogStreams", &arn));
+        calls.push(write_logs(actor, &EXEC_LOGS, &arn, "*"));
+    }
+    if !logs.s3_bucket_name().is_empty() {
+        let bucket = s3_arn(account, logs.s3_bucket_name());
+        let objects = match logs.s3_key_prefix().trim_matches('/') {
+            "" => format!("{bucket}/*"),
+            prefix => format!("{bucket}/{prefix}/*"),
+        };
+        calls.push(
+            actor.calls(&EXEC_LOGS, "s3:PutObject", &objects).with_key("s3:x-amz-acl", "bucket-owner-full-control"),
+        );
+        if logs.s3_encryption_enabled() {
+            calls.push(actor.calls(&EXEC_BUCKET, "s3:GetEncryptionConfiguration", &bucket));
+        }
+    }
+    calls
 }
 
 fn mount(account: &Account<'_>, task: &Actor, volume: &EfsVolumeConfiguration, is_read_only: bool) -> Vec<Call> {

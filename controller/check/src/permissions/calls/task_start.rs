@@ -3,7 +3,7 @@
 use drydock_policy::Arn;
 use drydock_proto::ecs::{LaunchType, LogConfiguration};
 
-use super::{PULL_ACTIONS, instances, on_log_group, read_secret};
+use super::{PULL_ACTIONS, instances, on_log_group, read_secret, upkeep};
 use crate::Consequence::{BrokenFeature, NeverSteady};
 use crate::needs::{Need, Needed, PROXY_CONTAINER, Registry};
 use crate::network::passage::{Passage, passage};
@@ -54,6 +54,11 @@ const ROUTING: Purpose = Purpose::new(
     "Tasks stop with `Unable to download firelens s3 config file`.",
 )
 .stopping_with("Unable to download firelens s3 config file: AccessDenied: {denial}");
+const LOCATION: Purpose = Purpose::new(
+    NeverSteady,
+    "find a bucket's region",
+    "Tasks probably start. AWS's guide lists this action, but ECS's agent never calls it, and Fargate's agent isn't public.",
+);
 const CANNOT_LOG: &str =
     "Tasks stop with `ResourceInitializationError: failed to validate logger args` and an `AccessDeniedException`.";
 const LOG_GROUP: Purpose = Purpose::new(NeverSteady, "follow awslogs-create-group", CANNOT_LOG).stopping_with(
@@ -83,7 +88,7 @@ pub(super) fn calls(account: &Account<'_>, workload: &Workload<'_>, needs: &[Nee
             let stops_task = need.is_essential && actors.len() == 1;
             for call in fetch(account, workload, actor, need) {
                 let consequence = if need.is_dispensable() { BrokenFeature } else { call.consequence };
-                calls.push(Call { consequence, stops_task, remedy, ..call });
+                calls.push(Call { consequence, stops_task, remedy: call.remedy.or(remedy), ..call });
             }
         }
     }
@@ -127,10 +132,14 @@ fn is_name_of_secret(account: &Account<'_>, reference: &str) -> bool {
 fn fetch(account: &Account<'_>, workload: &Workload<'_>, actor: &Actor, need: &Need<'_>) -> Vec<Call> {
     let login = || actor.calls(&LOGIN, "ecr:GetAuthorizationToken", "*");
     match &need.resource {
-        Needed::Image { registry: Registry::Ecr(repository), .. } => vec![
-            login().with_key("aws:RequestedRegion", &repository.scope.region),
-            actor.calls(&PULL, PULL_ACTIONS, &repository.arn),
-        ],
+        Needed::Image { registry: Registry::Ecr(repository), .. } => {
+            let mut calls = vec![
+                login().with_key("aws:RequestedRegion", &repository.scope.region),
+                actor.calls(&PULL, PULL_ACTIONS, &repository.arn),
+            ];
+            calls.extend(upkeep::of_cached_image(account, actor, repository));
+            calls
+        }
         Needed::Image { registry: Registry::Unknown, .. } => [login(), actor.calls_unknown(&PULL, PULL_ACTIONS)]
             .map(|call| call.possible("Drydock doesn't know whether the image is in ECR"))
             .into(),
@@ -164,9 +173,12 @@ fn fetch(account: &Account<'_>, workload: &Workload<'_>, actor: &Actor, need: &N
     }
 }
 
-pub(super) fn download(actor: &Actor, purpose: &'static Purpose, object: &str) -> Vec<Call> {
-    let bucket = object.split_once('/').map_or(object, |(bucket, _)| bucket);
-    vec![actor.calls(purpose, "s3:GetObject", object), actor.calls(purpose, "s3:GetBucketLocation", bucket)]
+fn download(actor: &Actor, purpose: &'static Purpose, object: &str) -> Vec<Call> {
+    vec![actor.calls(purpose, "s3:GetObject", object), locate_bucket(actor, &LOCATION, object).optional()]
+}
+
+pub(super) fn locate_bucket(actor: &Actor, purpose: &'static Purpose, object: &str) -> Call {
+    actor.calls(purpose, "s3:GetBucketLocation", object.split_once('/').map_or(object, |(bucket, _)| bucket))
 }
 
 fn stream_name(configuration: &LogConfiguration, container: &str) -> String {

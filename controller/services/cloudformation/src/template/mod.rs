@@ -54,7 +54,9 @@ const LIMITS: [(&str, &str, usize); 6] = [
     ("Conditions", "", 1_000),
     ("Rules", "", 200),
 ];
-const RESOURCE_FIELDS: &str = "Type Properties DependsOn Condition Metadata DeletionPolicy UpdateReplacePolicy UpdatePolicy CreationPolicy Version";
+/// AWS doesn't document `Description`, but vendors publish templates that have it.
+const RESOURCE_FIELDS: &str = "Type Properties DependsOn Condition Metadata DeletionPolicy UpdateReplacePolicy UpdatePolicy \
+                               CreationPolicy Version Description";
 const DYNAMIC_REFERENCES_MAX: usize = 60;
 
 /// A mistake in a template.

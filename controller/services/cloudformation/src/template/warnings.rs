@@ -41,6 +41,27 @@ impl Template<'_> {
         })
     }
 
+    /// The keys of mappings that have characters which AWS refuses, each after the name of its mapping.
+    pub(crate) fn misspelled_mapping_keys(&self) -> Vec<(String, String)> {
+        // Other transforms than SAM's may rewrite the keys.
+        if self.transforms().len() > usize::from(self.uses_sam()) || !self.macros.is_empty() {
+            return Vec::new();
+        }
+        let is_valid = |key: &str, extra: &str| {
+            key.starts_with("Fn::")
+                || key.chars().all(|letter| letter.is_ascii_alphanumeric() || extra.contains(letter))
+        };
+        let mut misspelled = Vec::new();
+        for (name, mapping) in entries(&self.root["Mappings"]) {
+            for (key, member) in entries(mapping) {
+                let inner = entries(member).map(|(inner, _)| inner).filter(|inner| !is_valid(inner, ""));
+                let outer = Some(key).filter(|key| !is_valid(key, "-."));
+                misspelled.extend(outer.into_iter().chain(inner).map(|key| (name.clone(), key.clone())));
+            }
+        }
+        misspelled
+    }
+
     /// Sentences about repeated keys and empty values, with their lines.
     #[must_use]
     pub fn form_warnings(&self) -> Vec<String> {

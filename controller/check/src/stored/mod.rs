@@ -1,5 +1,7 @@
 //! Lists the settings that Drydock stores and returns, but that have no effect here. Each service declares its own.
 
+pub(crate) mod in_use;
+
 use drydock_kit::Registry;
 use drydock_kit::stored::{self, InTasks, Kind, Setting, Source};
 use drydock_kit::table::GLOBAL_REGION;
