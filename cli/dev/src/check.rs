@@ -195,6 +195,7 @@ fn outside(account: &Account, facts: &ProjectFacts) -> Outside {
     Outside {
         given: account.values.iter().map(|(source, value)| (source.clone(), plain(value))).collect(),
         invented: invented.collect(),
+        ..Outside::default()
     }
 }
 

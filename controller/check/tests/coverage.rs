@@ -136,6 +136,7 @@ fn a_project_can_give_and_name_the_values_from_outside() {
     deployed.learn(&Outside {
         given: [("import.memory", "512"), ("ssm./port", "81")].map(|(name, value)| (name.into(), value.into())).into(),
         invented: [(subnet.into(), "lookup.vpc".into())].into(),
+        ..Outside::default()
     });
     let template = changed(&[
         ("Memory: \"512\"", "Memory: !ImportValue memory"),

@@ -1,5 +1,6 @@
 //! Deploys the templates of `drydock check` in memory.
 
+use std::collections::BTreeSet;
 use std::collections::btree_map::{BTreeMap, Entry};
 use std::path::{Path, PathBuf};
 
@@ -229,7 +230,7 @@ pub fn examine_templates(
     region: Option<&str>,
     outside: &Outside,
 ) -> Result<CheckResponse, Failure> {
-    deploy_and_examine(all, account, region, outside).map(|(response, ..)| response)
+    deploy_and_examine(all, account, region, outside).map(|(response, _)| response)
 }
 
 /// One version of a project's templates.
@@ -252,15 +253,21 @@ pub fn examine_change(
     base: &Base,
     transition: &mut Transition,
 ) -> Result<CheckResponse, Failure> {
-    let (response, fresh, scope) = deploy_and_examine(current.stacks, account, region, current.outside)?;
+    let scope = common_scope(&Vec::from_iter(current.stacks.iter().map(stack_of)), account, region);
     let stacks: Vec<Stack> = earlier.stacks.iter().map(stack_of).collect();
-    let old = match Deployed::new(earlier.stacks, &stacks, &scope, earlier.outside) {
+    let mut old = match Deployed::new(earlier.stacks, &stacks, &scope, earlier.outside) {
         Ok(old) => old,
         Err(error) => {
             current.stacks.iter().for_each(|wanted| transition.skip(&wanted.name, &base.readable(&error.to_string())));
-            return Ok(response);
+            return examine_templates(current.stacks, account, region, current.outside);
         }
     };
+    let existing = old.logical_ids();
+    for environment in &mut old.0 {
+        environment.deployment.learn(&Outside { existing: existing.clone(), ..earlier.outside.clone() });
+    }
+    let outside = Outside { existing, ..current.outside.clone() };
+    let (response, fresh) = deploy_and_examine(current.stacks, account, region, &outside)?;
     transition.earlier.append(&mut old.examine().findings);
     let failed =
         |error: drydock_kit::AwsError| Failure::Other(format!("the update can't be performed: {}", error.message));
@@ -283,13 +290,12 @@ pub(crate) fn now() -> u64 {
     words::now().unsigned_abs().saturating_mul(1_000)
 }
 
-/// Also returns the scope of the stacks that have none of their own.
 fn deploy_and_examine(
     all: &[Wanted],
     account: Option<&str>,
     region: Option<&str>,
     outside: &Outside,
-) -> Result<(CheckResponse, Deployed, Scope), Failure> {
+) -> Result<(CheckResponse, Deployed), Failure> {
     let stacks: Vec<Stack> = all.iter().map(stack_of).collect();
     let scope = common_scope(&stacks, account, region);
     let deployed = Deployed::new(all, &stacks, &scope, outside)?;
@@ -327,7 +333,7 @@ fn deploy_and_examine(
         let Scope { region, account } = &environment.deployment.scope;
         format!("The check assumes the region {region} and the account {account}.{advice}")
     }));
-    Ok((response, deployed, scope))
+    Ok((response, deployed))
 }
 
 impl Deployed {
@@ -356,6 +362,12 @@ impl Deployed {
             }
         }
         Ok(Self(environments.into_values().collect()))
+    }
+
+    /// By the stacks' names.
+    fn logical_ids(&self) -> BTreeMap<String, BTreeSet<String>> {
+        let stacks = self.0.iter().flat_map(|environment| environment.deployment.stacks());
+        stacks.map(|stack| (stack.name.clone(), stack.resources.keys().cloned().collect())).collect()
     }
 
     /// The findings and the services of all stacks, with their files and lines.

@@ -10,7 +10,7 @@ use drydock_client::output::{Format, Screen};
 use drydock_proto::control::{CheckResponse, Finding, FindingResource, Verdict};
 
 use super::summary::{Demand, Outcome, Summary};
-use super::{Arguments, examine_templates, formats, sarif};
+use super::{Arguments, Base, Files, Transition, Version, examine_change, examine_templates, formats, sarif};
 use crate::stack::source::Wanted;
 
 const SHOP: &str = include_str!("../../../../controller/check/tests/shop.yaml");
@@ -197,4 +197,31 @@ fn only_the_nested_templates_with_urls_count_as_matched() {
     let names: Vec<_> =
         super::offline::matched_files(&wanted).iter().filter_map(|file| file.rsplit('/').next()).collect();
     assert_eq!(names, ["b.yaml", "c.yaml"]);
+}
+
+fn examine_update(earlier: &str, current: &str) -> CheckResponse {
+    let folder = tempfile::tempdir().unwrap();
+    let files = [("earlier.yaml", earlier), ("stack.yaml", current)].map(|(name, template)| {
+        std::fs::write(folder.path().join(name), template).unwrap();
+        folder.path().join(name)
+    });
+    let base = Base::open(files[0].to_str().unwrap(), &files[1..], Files::Templates(&[])).unwrap();
+    let (stacks, outside) = (files.each_ref().map(|file| [wanted(file)]), &Outside::default());
+    let mut transition = Transition::default();
+    let versions = stacks.each_ref().map(|stacks| Version { stacks, outside });
+    let mut response = examine_change(versions, None, None, &base, &mut transition).unwrap();
+    transition.conclude("main", &mut response);
+    response
+}
+
+#[test]
+fn a_repository_is_only_empty_for_certain_if_the_update_creates_it() {
+    let with_repository = SHOP.replace("  Logs: {", "  Images: { Type: AWS::ECR::Repository }\n  Logs: {");
+    let in_use = with_repository
+        .replace("${AWS::AccountId}.dkr.ecr.${AWS::Region}.amazonaws.com/web", "${Images.RepositoryUri}");
+    for (earlier, expected) in [(SHOP, Verdict::WouldFailOnAws), (&with_repository, Verdict::Hint)] {
+        let found = examine_update(earlier, &in_use).findings;
+        let found: Vec<_> = found.iter().map(|finding| (finding.name.as_str(), finding.verdict())).collect();
+        assert_eq!(found, [("missing-image", expected)]);
+    }
 }

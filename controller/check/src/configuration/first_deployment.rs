@@ -31,6 +31,12 @@ fn find<'s>(stack: &'s Outline, type_name: &str, id: &str) -> Option<&'s StackRe
     stack.resources.values().find(|resource| resource.r#type == type_name && resource.physical_id == id)
 }
 
+/// Like [`find`], for a resource that no earlier version of the stack has.
+fn find_new<'s>(account: &Account<'_>, stack: &'s Outline, type_name: &str, id: &str) -> Option<&'s StackResource> {
+    let existing = account.offline?.existing.get(&stack.name);
+    find(stack, type_name, id).filter(|resource| existing.is_none_or(|all| !all.contains(&resource.logical_id)))
+}
+
 /// The checked template that waits until the workload's tasks run, and its service.
 fn waiting_stack<'a>(account: &'a Account<'_>, workload: &Workload<'_>) -> Option<(&'a Outline, &'a StackResource)> {
     let Starter::Service(service, _) = workload.starter else { return None };
@@ -47,7 +53,8 @@ pub(super) fn creates_cluster(account: &Account<'_>, cluster: &ClusterRow) -> bo
 
 /// Whether the service's own stack creates the cluster, so that no other stack can add instances in time.
 pub(super) fn has_new_cluster(account: &Account<'_>, workload: &Workload<'_>) -> bool {
-    waiting_stack(account, workload).is_some_and(|(stack, _)| find(stack, CLUSTER, &workload.cluster.name).is_some())
+    waiting_stack(account, workload)
+        .is_some_and(|(stack, _)| find_new(account, stack, CLUSTER, &workload.cluster.name).is_some())
 }
 
 /// Whether the service's own stack creates the repository, and has no way to fill it or to do without it at first.
@@ -57,7 +64,7 @@ pub(super) fn has_empty_repository(account: &Account<'_>, workload: &Workload<'_
     };
     let is_unavoidable = || {
         let (stack, service) = waiting_stack(account, workload)?;
-        let repository = find(stack, "AWS::ECR::Repository", repository)?;
+        let repository = find_new(account, stack, "AWS::ECR::Repository", repository)?;
         let definition = find(stack, "AWS::ECS::TaskDefinition", &workload.definition_resource.id)?;
         let planned = stack.planned.iter().find(|planned| planned.logical_id == definition.logical_id)?;
         let template = Template::parse_without_macros(&stack.body).ok()?;

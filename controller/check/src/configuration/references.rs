@@ -242,7 +242,6 @@ impl References<'_, '_> {
         let refusal = image_refusal(self.account, repository)?;
         (refusal.is("ImageNotFoundException") && !in_use::is_cache(self.account, repository)).then(|| {
             let resource = self.account.resource("AWS::ECR::Repository", arn, name);
-            // The first cause names no tag, so that a new tag doesn't make a new failure of it.
             let draft = if first_deployment::has_empty_repository(self.account, self.workload, name) {
                 MISSING_IMAGE
                     .would_fail(resource, "The repository is still empty when a new stack starts its service.")

@@ -31,6 +31,8 @@ pub struct Outside {
     pub given: BTreeMap<String, String>,
     /// The placeholders that the templates contain, each with the source that it stands for.
     pub invented: BTreeMap<String, String>,
+    /// The logical ids of the resources that an earlier version has deployed, by their stacks. Somebody may have prepared them since.
+    pub existing: BTreeMap<String, BTreeSet<String>>,
 }
 
 /// The placeholders that a deployment has given out.
@@ -71,6 +73,7 @@ impl Deployment {
     /// Takes these facts into account for the stacks that are deployed later.
     pub fn learn(&mut self, outside: &Outside) {
         self.unknowns.given.clone_from(&outside.given);
+        self.existing.clone_from(&outside.existing);
         for (text, name) in &outside.invented {
             let entry = placeholder::source(text).map(|source| (source.to_owned(), (Origin::Lookup, name.clone())));
             self.unknowns.names.get_mut().extend(entry);

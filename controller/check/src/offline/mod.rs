@@ -22,7 +22,7 @@ mod stack;
 mod steps;
 mod update;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 pub use doubts::is_modifier;
@@ -71,6 +71,8 @@ pub struct Deployment {
     report: Report,
     /// The services that weren't created, and the stacks whose services aren't even known.
     absent: Vec<ServiceCoverage>,
+    /// See [`Outside::existing`].
+    pub(crate) existing: BTreeMap<String, BTreeSet<String>>,
     /// What an update needs to know about each stack, by the stack's name.
     records: BTreeMap<String, record::Record>,
     /// The deployment whose stacks this one updates.
@@ -94,6 +96,7 @@ impl Deployment {
             secrets: Vec::new(),
             report: Report::default(),
             absent: Vec::new(),
+            existing: BTreeMap::new(),
             records: BTreeMap::new(),
             earlier: None,
         };
