@@ -26,6 +26,7 @@ mod respects;
 mod restrictions;
 mod stored;
 mod templates;
+mod values;
 mod workload;
 
 pub use account::{Account, Unreadable};
@@ -70,6 +71,7 @@ pub fn rules() -> impl Iterator<Item = &'static Rule> {
         .iter()
         .flat_map(|subject| subject.rules.iter().copied())
         .chain(offline::RULES.iter().copied())
+        .chain(values::RULES.iter().copied())
         .chain(change::RULES.iter().copied())
         .chain(evidence::RULES.iter().copied())
         .chain(live::RULES.iter().copied())

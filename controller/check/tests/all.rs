@@ -24,3 +24,4 @@ mod stored;
 mod support;
 mod templates;
 mod twins;
+mod values;

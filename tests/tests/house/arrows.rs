@@ -160,7 +160,7 @@ const TABLE: &[Row] = &[
     Row {
         krate: "drydock-check",
         ours: &["drydock-leader", "drydock-requests", "drydock-services", "drydock-words"],
-        others: Some(&["ipnet", "prost", "serde", "serde_json", "thiserror"]),
+        others: Some(&["ipnet", "prost", "regex", "serde", "serde_json", "thiserror"]),
         never: OUTSIDE,
     },
     Row {

@@ -153,6 +153,7 @@ impl Deployment {
         findings.extend(self.report.clone().into_findings().into_iter().map(gaps::name_resources));
         findings.sort_by_key(Finding::verdict);
         crate::locate(&account, &mut findings);
+        crate::values::remove_repetitions(&mut findings);
         let names = Names::of(self);
         findings.iter_mut().for_each(|finding| names.rewrite(finding));
         for entry in &mut services {

@@ -21,8 +21,9 @@ use super::record::Record;
 use super::refusals::Blame;
 use super::resource::{Premature, Progress};
 use super::{Deployment, Stack, gaps, guesses};
+use crate::report::doubt;
 use crate::respects::{self, Reasons, reasons};
-use crate::{FindingResource, is_placeholder, templates};
+use crate::{FindingResource, is_placeholder, templates, values};
 
 pub(super) const NESTED_STACK: &str = "AWS::CloudFormation::Stack";
 
@@ -107,6 +108,7 @@ pub(super) fn deploy(deployment: &mut Deployment, stack: &Stack, mut nesting: Ne
     };
     run.report_mistakes(&template);
     run.create_all(&plan.resources);
+    run.report_values(&template);
     run.note_absences(is_compiled);
     let outputs = run.outputs(&plan.outputs);
     for (origin, names) in run.deployment.unknowns.unreported.replace(unknowns_of_parent) {
@@ -192,6 +194,20 @@ impl StackRun<'_> {
             };
             self.refuse(resource, blame, &message);
         }
+    }
+
+    fn report_values(&mut self, template: &Template<'_>) {
+        let mut drafts = values::of_template(&self.itself(), &template.root);
+        for planned in &self.outline.planned {
+            let guesses = self.gaps.guessed.get(&planned.logical_id).map_or(&[][..], |one| &one.guesses);
+            let mut found = values::of_resource(&self.named(&planned.logical_id, &planned.r#type), planned, guesses);
+            // The resource may not exist on AWS, or a macro may rewrite it.
+            if !self.nesting.guesses.is_empty() || guesses.iter().any(|guess| guess.path.is_empty()) {
+                found.iter_mut().for_each(|draft| doubt(&mut draft.0));
+            }
+            drafts.append(&mut found);
+        }
+        drafts.into_iter().for_each(|draft| self.deployment.report.add(draft));
     }
 
     fn create_all(&mut self, resources: &[PlannedResource]) {

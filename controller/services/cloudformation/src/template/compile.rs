@@ -399,7 +399,7 @@ impl<'a> Names<'a> {
         }
         let depends_on = evaluated["DependsOn"].take();
         for other in items(&depends_on).iter().chain(Some(&depends_on).filter(|one| one.is_string())).map(text) {
-            if self.has_macros && self.root()["Resources"].get(&other).is_none() {
+            if self.root()["Resources"].get(&other).is_none() && self.may_be_added(&other) {
                 continue;
             }
             let resource =
@@ -504,8 +504,15 @@ impl<'a> Names<'a> {
             && entries(&self.original["Resources"]).any(|(name, _)| name.starts_with("Fn::ForEach::"));
         let resource = &self.root()["Resources"][name];
         let is_present = self.is_present(resource).unwrap_or(true) || (self.inputs.is_none() && !resource.is_null());
-        (is_present || may_come_from_loop || self.has_macros || self.is_guessed(resource))
+        (is_present || may_come_from_loop || self.may_be_added(name) || self.is_guessed(resource))
             .then(|| text(&resource["Type"]))
+    }
+
+    /// Whether a macro or a module may add a resource. The names of a module's resources start with the module's own.
+    fn may_be_added(&self, name: &str) -> bool {
+        let mut modules =
+            entries(&self.root()["Resources"]).filter(|(_, one)| text(&one["Type"]).ends_with("::MODULE"));
+        self.has_macros || (self.is_dry() && modules.any(|(module, _)| name.starts_with(module)))
     }
 }
 
