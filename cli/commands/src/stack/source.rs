@@ -346,7 +346,7 @@ fn nested_templates<'a>(path: &Path, root: &'a Value, matches_urls: bool) -> Vec
         };
         let url = resource["Properties"].get(property)?;
         let passed = &resource["Properties"]["Parameters"];
-        let relative = url.as_str().filter(|url| !url.contains("://"));
+        let relative = url.as_str().filter(|url| !url.contains("://") && !url.contains("{{resolve:"));
         let file = match relative {
             Some(relative) => path.with_file_name("").join(relative),
             None if matches_urls => uploaded::local_file(path, &uploaded::sketch(url, &BTreeMap::new()), |file| {
@@ -459,6 +459,15 @@ mod tests {
         assert_eq!(parameter(r"ParameterKey=A,ParameterValue=b\,c"), value("b,c"));
         assert_eq!(parameter("file://a=b.json"), Ok(Parameter::File("a=b.json".into())));
         assert!(parameter("A").is_err());
+    }
+
+    #[test]
+    fn a_dynamic_reference_is_not_the_path_of_a_nested_template() {
+        let nested =
+            |url: &str| serde_json::json!({"Type": "AWS::CloudFormation::Stack", "Properties": {"TemplateURL": url}});
+        let root = serde_json::json!({"Resources": {"A": nested("{{resolve:ssm:/url}}"), "B": nested("b.yaml")}});
+        let found = nested_templates(Path::new("main.yaml"), &root, false);
+        assert_eq!(Vec::from_iter(found.iter().map(|nested| nested.id)), ["B"]);
     }
 
     #[test]
