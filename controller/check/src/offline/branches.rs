@@ -96,7 +96,7 @@ impl Branches {
 
 /// The logical ids of the resources whose change may be hidden, by the unknown value that hides it. Each version comes with the resources
 /// of its plan.
-pub(super) fn hidden_changes(versions: [(&Branches, BTreeSet<&str>); 2]) -> BTreeMap<String, Vec<String>> {
+pub(super) fn hidden_changes(versions: &[(&Branches, BTreeSet<&str>); 2]) -> BTreeMap<String, Vec<String>> {
     let declared = versions.iter().flat_map(|(branches, _)| entries(&branches.template["Resources"]));
     let mut hidden = BTreeMap::<String, Vec<String>>::new();
     for logical_id in declared.map(|(name, _)| name.as_str()).collect::<BTreeSet<_>>() {

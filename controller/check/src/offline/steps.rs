@@ -92,7 +92,7 @@ impl<'a> Versions<'a> {
         let versions = sides.map(|side| {
             (&*side.record.branches, side.outline.planned.iter().map(|one| one.logical_id.as_str()).collect())
         });
-        for (unknown, logical_ids) in hidden_changes(versions) {
+        for (unknown, logical_ids) in hidden_changes(&versions) {
             let cause =
                 format!("The change of {} depends on {unknown}, whose value isn't known.", logical_ids.join(", "));
             let draft = change::not_checked(self.updated.itself(sides[1].outline), cause);
