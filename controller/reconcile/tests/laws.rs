@@ -180,3 +180,13 @@ fn an_instance_may_move_to_another_zone() {
     world.settle(check_laws);
     assert_eq!(world.live("web").len(), 13, "all the room there is");
 }
+
+/// Nothing wakes a service when a stopping task grows old enough to count as healthy, so that moment must not change anything.
+#[test]
+fn a_task_that_was_told_to_stop_does_not_reset_the_failures() {
+    use Happening::{Deregister, Fail, Progress, RunTask, Scale, Wait};
+    let start = [Progress(0), Deregister(3), Progress(0), Fail(18), Progress(114), Progress(69)];
+    let world = world_of(&[&start[..], &[Scale(0, 0), Wait(40_000), RunTask]].concat());
+    let primary = world.state.deployment(world.service("web").primary_key()).unwrap();
+    assert_eq!(primary.failed_tasks, 1);
+}

@@ -57,7 +57,8 @@ pub(crate) fn count(
         if task.last_status == TaskStatus::Running {
             let checks = checks_of(task);
             let healthy_at = healthy_at(view, task, checks).filter(|at| *at <= now);
-            seen.healthy_at = seen.healthy_at.max(healthy_at);
+            // A task that was told to stop has left the roster, so nothing wakes the service when it would count as healthy.
+            seen.healthy_at = seen.healthy_at.max(healthy_at.filter(|_| task.is_running()));
             seen.ran |= task.is_running();
             seen.stayed |= healthy_at.is_some() || checks.have_spoken(task);
         }
