@@ -13,7 +13,7 @@ use drydock_commands::{
     token, trust, user, volume,
 };
 use drydock_dev::lifecycle;
-use drydock_local::up;
+use drydock_local::{doctor, up};
 use drydock_project::compose;
 
 use crate::processes::{AgentFlags, ControllerFlags, EdgeFlags};
@@ -240,6 +240,12 @@ pub enum Command {
     Exec(exec::Arguments),
     /// Opens a local port to a database, a cache, a service or a task.
     Forward(drydock_commands::forward::Arguments),
+    /// Tries one task behind a load balancer, and says what this machine lacks.
+    ///
+    /// The trial has a cluster of its own, which is removed afterwards, and needs no registry.
+    ///
+    /// Exit codes: 0 the machine can run Fargate services; 4 a step has failed.
+    Doctor(doctor::Arguments),
     /// Prints the completion script for a shell.
     Completion {
         /// The shell.
@@ -264,6 +270,17 @@ pub enum Command {
     /// The health check of Drydock's image.
     #[command(hide = true)]
     ContainerHealth,
+    /// Passes this machine's Docker logins to a cluster in a container.
+    #[command(hide = true)]
+    SupplyLogins {
+        /// The cluster's volume.
+        volume: String,
+        /// The process that starts the container.
+        starter: u32,
+    },
+    /// The container's end of `supply-logins`.
+    #[command(hide = true)]
+    RelayLogins,
     /// The web server of the built-in example image.
     #[command(hide = true)]
     ServeHello(hello::Arguments),

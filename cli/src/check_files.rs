@@ -30,7 +30,7 @@ pub(crate) async fn run(arguments: &Arguments, options: &Options, screen: Screen
     } else if HAS_SERVERS {
         let console = Console::new(&screen);
         let account = examination.account().clone();
-        let (mut cluster, _notices) = Cluster::without_instances(account.region, account.id).await?;
+        let (mut cluster, _notices) = Cluster::without_instances(account.region, account.id)?;
         let response = match cluster.start(screen, &console).await {
             Ok(context) => examine(context).await,
             Err(failure) => Err(failure),

@@ -32,6 +32,9 @@ pub struct Arguments {
     /// Another server, whose response is added to each response of this one.
     #[arg(long, value_name = "HOST:PORT")]
     call: Option<String>,
+    /// Calls that server only for this path.
+    #[arg(long, value_name = "PATH", requires = "call")]
+    call_for: Option<String>,
 }
 
 /// Serves until SIGTERM or Ctrl-C. (A process with id 1 has no default action for signals.)
@@ -75,13 +78,14 @@ async fn answer(mut connection: TcpStream, arguments: &Arguments) -> std::io::Re
     let text = String::from_utf8_lossy(&request[..length]);
     let path = text.split_ascii_whitespace().nth(1).unwrap_or("/").to_owned();
     let host = std::fs::read_to_string("/etc/hostname").unwrap_or_default();
-    let (status, more) = match &arguments.call {
-        None => ("200 OK", String::new()),
-        Some(server) => match call(server).await {
-            Ok(body) => ("200 OK", body),
-            Err(error) => ("502 Bad Gateway", format!("{server}: {error}\n")),
-        },
-    };
+    let (status, more) =
+        match arguments.call.as_ref().filter(|_| arguments.call_for.as_ref().is_none_or(|only| *only == path)) {
+            None => ("200 OK", String::new()),
+            Some(server) => match call(server).await {
+                Ok(body) => ("200 OK", body),
+                Err(error) => ("502 Bad Gateway", format!("{server}: {error}\n")),
+            },
+        };
     let body = format!("Hello from {}, container {}\n{more}", arguments.name, host.trim());
     let head = format!("HTTP/1.1 {status}\r\ncontent-type: text/plain\r\ncontent-length: {}\r\n", body.len());
     connection.write_all(format!("{head}connection: close\r\n\r\n{body}").as_bytes()).await?;

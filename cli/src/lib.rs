@@ -21,7 +21,7 @@ use drydock_client::options::Options;
 use drydock_client::output::Screen;
 use drydock_client::{login, options, output, runtime};
 use drydock_dev::lifecycle::{self, Verb};
-use drydock_local::{HAS_SERVERS, projects, up};
+use drydock_local::{HAS_SERVERS, doctor, projects, up};
 use drydock_project::compose;
 
 /// The whole command: reads the command line, carries it out, and says on stderr what went wrong.
@@ -72,6 +72,11 @@ pub fn run(cli: Cli) -> Result<(), Failure> {
         Command::Edge { verb: None, flags } => processes::edge(*flags, &options),
         Command::ServeHello(arguments) => runtime::on_one_thread(hello::run(&arguments)),
         Command::ContainerHealth => runtime::on_one_thread(up::container::health::check()),
+        Command::SupplyLogins { volume, starter } => {
+            runtime::on_one_thread(up::container::logins::supply(volume, starter))
+        }
+        Command::RelayLogins => runtime::on_one_thread(up::container::logins::relay()),
+        Command::Doctor(arguments) => runtime::on_one_thread(doctor::run(arguments, screen(&options))),
         Command::ProviderProxy { settings, command } => {
             runtime::on_one_thread(drydock_provider::run(&settings, &command))
         }

@@ -29,7 +29,7 @@ const GROUPS: [(&str, &str); 6] = [
     ("Traffic", "load-balancer listener target-group gateway discover"),
     ("Other resources", "stack database secret parameter automation names account-setting"),
     ("Running and securing a cluster", "up controller agent edge container-instance attribute trust token user audit"),
-    ("This program", "completion manual version"),
+    ("This program", "doctor completion manual version"),
 ];
 
 const EXAMPLE: &str = "  $ drydock check .                  needs neither Docker nor an AWS account

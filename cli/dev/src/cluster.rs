@@ -91,6 +91,9 @@ impl Request<'_> {
     }
 
     async fn assign(&self) -> Result<Option<Connection>, Failure> {
+        if self.arguments.image.is_some() && projects::is_named(self.options) {
+            return Err(Failure::Usage("--image starts a cluster, so it can't be used with a named one".to_owned()));
+        }
         if self.options.endpoint.is_some() {
             return Ok(Some(Connection { client: Client::of(self.options).await?, project: None }));
         }
@@ -102,16 +105,20 @@ impl Request<'_> {
         let index = match known {
             Some(index) => index,
             None => {
-                let shares = self.arguments.shared || Box::pin(shared::takes_project(self, &mut registry)).await?;
+                let shares = self.arguments.shared
+                    || (self.arguments.image.is_none() && Box::pin(shared::takes_project(self, &mut registry)).await?);
                 if !shares && self.arguments.destroy {
                     return registry.write(&lock).map(|()| None);
                 }
-                let cluster = if shares { None } else { Some(own::reserve(&self.plan.name, &registry)?) };
+                let cluster = if shares { None } else { Some(Box::pin(own::reserve(self, &registry)).await?) };
                 registry.projects.push(Project::new(&self.plan.folder, &self.plan.name, cluster));
                 registry.projects.len() - 1
             }
         };
         registry.projects[index].settle(&self.plan.folder, &self.plan.name);
+        if let Some(image) = &self.arguments.image {
+            own::adopt_image(&mut registry.projects[index], image)?;
+        }
         let project = registry.projects[index].clone();
         if self.arguments.shared && project.cluster.is_some() {
             let advice = "remove it with `drydock down --volumes` before you use --shared";

@@ -66,6 +66,10 @@ pub struct Arguments {
     /// Lets mistakes fail as they would on AWS, until the cluster stops. The project's own cluster is restarted if necessary.
     #[arg(long)]
     like_aws: bool,
+    /// Runs the project's own cluster in Drydock's image, as `up --image` does. The folder remembers this choice [default: only on macOS,
+    /// and if the engine has a network of its own].
+    #[arg(long, value_name = "IMAGE", num_args = 0..=1, default_missing_value = drydock_local::up::container::images::LOCAL, conflicts_with = "shared")]
+    image: Option<String>,
     /// The container runtime, if a cluster has to be started.
     #[arg(long, value_enum, default_value_t)]
     runtime: Runtime,

@@ -1,6 +1,7 @@
 //! Clusters on this machine: [`up`] starts and supervises their processes, and [`projects`] knows which folder has which cluster.
 
 pub mod aws_flags;
+pub mod doctor;
 pub mod projects;
 pub mod trace_flags;
 pub mod up;

@@ -17,6 +17,7 @@ use drydock_local::up::forwarder::Forwarder;
 use drydock_local::up::layout::{DataDir, Wishes};
 use drydock_local::up::supervise::Notice;
 use drydock_local::up::{Runtime, clean, ready, vpc};
+use drydock_node_agent::runtime::docker::location::Location;
 use drydock_node_agent::{AgentError, leftovers};
 use tempfile::TempDir;
 use tokio::sync::mpsc;
@@ -53,9 +54,10 @@ impl Cluster {
         console: &Console,
     ) -> Result<(Self, mpsc::Receiver<Notice>), Failure> {
         let docker = up::runtime(runtime, console).await?;
+        let location = up::engine::announce(docker.as_ref(), console).await?;
         let healthy_after_ms = Some(u64::try_from(healthy_after.as_millis()).unwrap_or(u64::MAX));
         let wishes = Wishes { instances: Some(INSTANCES), healthy_after_ms, ..Wishes::default() };
-        let (mut cluster, notices) = Self::with(docker, wishes).await?;
+        let (mut cluster, notices) = Self::with(docker, location, wishes)?;
         cluster.children.like_aws = like_aws;
         Ok((cluster, notices))
     }
@@ -64,17 +66,21 @@ impl Cluster {
     ///
     /// # Errors
     /// No folder or port can be had, or the region or the account isn't valid.
-    pub async fn without_instances(
+    pub fn without_instances(
         region: Option<String>,
         account_id: Option<String>,
     ) -> Result<(Self, mpsc::Receiver<Notice>), Failure> {
         let wishes = Wishes { instances: Some(0), region, account_id, ..Wishes::default() };
-        let (mut cluster, notices) = Self::with(None, wishes).await?;
+        let (mut cluster, notices) = Self::with(None, None, wishes)?;
         cluster.children.engines.engines = Some("record".to_owned());
         Ok((cluster, notices))
     }
 
-    async fn with(docker: Option<Docker>, wishes: Wishes) -> Result<(Self, mpsc::Receiver<Notice>), Failure> {
+    fn with(
+        docker: Option<Docker>,
+        location: Option<Location>,
+        wishes: Wishes,
+    ) -> Result<(Self, mpsc::Receiver<Notice>), Failure> {
         let folder = tempfile::Builder::new().prefix("drydock-ci-").tempdir();
         let folder = folder.map_err(Failure::system("can't make a folder for the cluster"))?;
         let data = DataDir::open(folder.path())?;
@@ -84,7 +90,7 @@ impl Cluster {
         let capacity = (ROOM, ROOM);
         let (mut children, notices) =
             Children::new(&data, &layout, docker.is_some(), capacity, AwsFlags::default().checked()?);
-        let forwarder = up::forwarder(docker.as_ref(), &layout).await?;
+        let forwarder = up::engine::forwarder(location, &layout)?;
         children.port_forwarder = forwarder.as_ref().map(|forwarder| forwarder.socket().to_owned());
         children.agent_grace = TASKS_END_MAX;
         Ok((Self { folder, data, children, docker, _forwarder: forwarder }, notices))

@@ -1,4 +1,4 @@
-//! Points out the tasks that get less from this machine than they would get on AWS.
+//! Points out the tasks that get less from this machine than they would get on AWS, and words the faults of the machine itself.
 
 use drydock_model::fargate::{ANY_ARCHITECTURE, MACHINE_CPU, MACHINE_MEMORY, OPEN_FILES_MAX, is_windows};
 use drydock_model::resources::needs;
@@ -6,7 +6,7 @@ use drydock_model::status::InstanceStatus;
 use drydock_proto::ecs::{LaunchType, UlimitName};
 use drydock_state::row::InstanceRow;
 
-use crate::{Account, Consequence, Report, Rule, Starter, Unreadable, Workload};
+use crate::{Account, Consequence, Draft, FindingResource, Report, Rule, Starter, Unreadable, Verdict, Workload};
 
 const MACHINE_DIFFERS: Rule = Rule {
     name: "machine-differs",
@@ -15,7 +15,21 @@ const MACHINE_DIFFERS: Rule = Rule {
     aws_errors: &[],
 };
 
-pub(crate) const RULES: &[&Rule] = &[&MACHINE_DIFFERS];
+pub(crate) const MACHINE_FAULT: Rule = Rule {
+    name: drydock_words::findings::MACHINE_FAULT,
+    meaning: "This machine or its container engine keeps tasks from working.",
+    consequence: Consequence::Unspecified,
+    aws_errors: &[],
+};
+
+pub(crate) const RULES: &[&Rule] = &[&MACHINE_DIFFERS, &MACHINE_FAULT];
+
+pub(crate) const FAULT_SYMPTOM: &str = "Nothing is known to fail. The cause lies in this machine, not in the stack.";
+pub(crate) const FAULT_FIX: &str = "Run `drydock doctor` on the machine, which says what it lacks.";
+
+pub(crate) fn fault(verdict: Verdict, resource: FindingResource, cause: impl Into<String>) -> Draft {
+    MACHINE_FAULT.found(verdict, resource, cause).symptom(FAULT_SYMPTOM).fix(FAULT_FIX)
+}
 
 /// The lowest limits that any host has reported.
 struct Limits {

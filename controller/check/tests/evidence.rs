@@ -6,8 +6,8 @@ use drydock_model::observations::{AGE_MAX_MS, FACTS_OF_A_KIND_MAX, Ledger};
 use drydock_model::status::TaskStatus;
 use drydock_proto::agent::observation::Fact;
 use drydock_proto::agent::{
-    Evidence, FailedLookup, IdleConnectionClosed, ImageFacts, KilledAfterTimeout, Listening, ListeningSocket,
-    Observation, RefusedCheck, RegistryImage,
+    DroppedPacket, Evidence, FailedLookup, Gap, IdleConnectionClosed, ImageFacts, KilledAfterTimeout, Listening,
+    ListeningSocket, MachineFault, MachineFaultKind, Observation, RefusedCheck, RegistryImage,
 };
 use drydock_proto::elasticloadbalancingv2::TargetHealthStateEnum as Health;
 use drydock_state::{Command, TaskKey};
@@ -207,4 +207,28 @@ fn a_flood_of_facts_displaces_no_repeated_fact() {
     let oldest = observations.pop().unwrap();
     assert_eq!((oldest.fact, oldest.count, oldest.span_ms, oldest.age_ms), (Some(lookup("db", true)), 2, 5, 15));
     assert!(ledger.observations(10 + AGE_MAX_MS).is_empty());
+}
+
+#[test]
+fn a_check_that_gets_lost_is_the_machines_fault_unless_the_tasks_filter_may_have_dropped_it() {
+    let with_fault = |kind: MachineFaultKind, seconds| {
+        let mut site = Site::new();
+        site.observe(Fact::MachineFault(MachineFault { kind: kind.into(), detail: "10.0.0.4:80".into() }), seconds);
+        site
+    };
+    assert_eq!(with_fault(MachineFaultKind::NoRoute, 0).findings(), "machine-fault FailingHere");
+    assert_eq!(with_fault(MachineFaultKind::NoHelper, 0).findings(), "machine-fault Hint");
+    assert_eq!(with_fault(MachineFaultKind::NoResponse, 0).findings(), "");
+    assert_eq!(with_fault(MachineFaultKind::Unspecified, 9).findings(), "");
+
+    let mut site = with_fault(MachineFaultKind::NoResponse, 1);
+    let dropped = |is_outgoing| Fact::DroppedPacket(DroppedPacket { is_outgoing, ..Default::default() });
+    site.observe(dropped(true), 0);
+    assert_eq!(site.findings(), "machine-fault FailingHere");
+    site.observe(dropped(false), 0);
+    assert_eq!(site.findings(), "");
+
+    let mut site = with_fault(MachineFaultKind::NoResponse, 1);
+    site.evidence.gaps.push(Gap { instance_id: "another".into(), reason: "Drops aren't logged.".into() });
+    assert_eq!(site.findings(), "");
 }

@@ -2,6 +2,7 @@
 
 use drydock_check::live::{self, Facts};
 use drydock_check::{Finding, Report, Verdict, dismissal};
+use drydock_model::reasons::LocalCause;
 use drydock_proto::control::{CheckRequest, Dismissal};
 use drydock_state::query::Survey;
 use drydock_words::findings::in_full;
@@ -86,6 +87,26 @@ fn each_kind_of_failure_is_named_with_its_cause() {
         assert_eq!(outline(&findings), [(name, Verdict::FailingHere)]);
         let text = in_full(&findings[0]).join("\n");
         assert!([part, "(stack shop, line ", "On AWS:", "Fix:"].iter().all(|part| text.contains(part)), "{text}");
+    }
+}
+
+#[test]
+fn a_cause_on_this_machine_is_never_said_to_fail_on_aws() {
+    let deployed = deploy(SHOP);
+    for (reason, name) in [
+        (
+            LocalCause::Machine.mark("ResourceInitializationError: unable to set up the task's network: no"),
+            "machine-fault",
+        ),
+        (LocalCause::Machine.mark("CannotPullContainerError: no space left on device"), "machine-fault"),
+        (LocalCause::Machine.mark("CannotStartContainerError: context deadline exceeded"), "machine-fault"),
+        ("ContainerRuntimeTimeoutError: Could not transition to running".to_owned(), "machine-fault"),
+        (LocalCause::Registry.mark("CannotPullContainerError: dial tcp: no such host"), "image-pull-failed"),
+    ] {
+        let findings = examine(&deployed, stopped(&reason, json!({}), ""), false);
+        assert_eq!(outline(&findings), [(name, Verdict::FailingHere)]);
+        assert!(findings[0].symptom.contains("this machine"), "{}", findings[0].symptom);
+        assert!(!findings[0].fix.contains("task definition") && !findings[0].fix.contains("setting"));
     }
 }
 

@@ -4,12 +4,14 @@
 //! several words. Names have no blanks, so a name inside the text can't change the kind.
 
 mod health;
+mod local;
 mod misreading;
 mod refusal;
 mod stacks;
 mod start;
 
 pub use health::{TargetTrouble, lacks_program};
+pub use local::LocalCause;
 pub use misreading::Misreading;
 pub use refusal::{EcsRefusal, is_secret_without_value, is_unknown_to_agent};
 pub use stacks::{StackNotice, missing_stack};

@@ -12,6 +12,8 @@ pub const SERVICE: &str = "AWS::ECS::Service";
 pub const TASK: &str = "AWS::ECS::Task";
 /// The name of the finding about a resource that Drydock stores but doesn't run.
 pub const ONLY_RECORDED: &str = "only-recorded";
+/// The name of the finding that blames the machine instead of the stack.
+pub const MACHINE_FAULT: &str = "machine-fault";
 /// Affected resources that a finding names. The others are counted.
 const AFFECTED_NAMED_MAX: usize = 6;
 /// Findings of each verdict in [`Detail::Brief`]. The others are counted.

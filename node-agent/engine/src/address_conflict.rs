@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use drydock_model::cidr::ADDRESS_IN_USE;
+use drydock_model::reasons::LocalCause;
 use drydock_proto::agent::AssignedTask;
 use drydock_proto::ecs::KeyValuePair;
 
@@ -32,7 +33,10 @@ impl Task {
         match &mut self.network {
             Network::Wanted { retry_at, .. } => *retry_at = now,
             // The agent has restarted or given up waiting, so the task may already have the old address.
-            _ => self.stop_because(failed_to_start("ResourceInitializationError: the task's address was in use")),
+            _ => {
+                let reason = LocalCause::Machine.mark("ResourceInitializationError: the task's address was in use");
+                self.stop_because(failed_to_start(&reason));
+            }
         }
     }
 }

@@ -1,6 +1,7 @@
 //! The container that holds a task's namespaces. The runtime starts it and takes it away with the task's network; here it is
 //! watched, since its end is the task's, and taken away again where that failed.
 
+use drydock_model::reasons::LocalCause;
 use drydock_proto::ecs::ContainerDefinition;
 
 use crate::container::{Check, Container, Known};
@@ -35,7 +36,8 @@ impl Task {
             let reason = format!("Essential container in task exited: {which}");
             StopCause { code: drydock_model::status::StopCode::EssentialContainerExited, reason }
         } else {
-            failed_to_start(&format!("ResourceInitializationError: a container of the task exited: {which}"))
+            let reason = format!("ResourceInitializationError: a container of the task exited: {which}");
+            failed_to_start(&LocalCause::Machine.mark(&reason))
         })
     }
 

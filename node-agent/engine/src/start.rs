@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use drydock_model::reasons::LocalCause;
+
 use crate::container::{Container, Known, Op, OpKind, Verdict};
 use crate::dependency::Readiness;
 use crate::io::{EffectId, FailureKind, ObservedState, Outcome, RuntimeError, RuntimeOp};
@@ -117,7 +119,7 @@ impl Task {
                 if !again {
                     // What was half set up is taken down on the way to STOPPED.
                     self.network = Network::Up;
-                    let why = error.map_or_else(|| "timed out".to_owned(), |error| error.message);
+                    let why = error.map_or_else(|| LocalCause::Machine.mark("timed out"), |error| error.message);
                     let reason = format!("ResourceInitializationError: unable to set up the task's network: {why}");
                     self.stop_because(failed_to_start(&reason));
                 }
@@ -219,7 +221,7 @@ impl Task {
                     "ResourceInitializationError: unable to set up the task's network: timed out after {}",
                     limits::span(limits::NETWORK_TIMEOUT_MS)
                 );
-                self.stop_because(failed_to_start(&reason));
+                self.stop_because(failed_to_start(&LocalCause::Machine.mark(&reason)));
             }
             Network::Releasing { id, deadline, .. } if deadline <= ctx.now => {
                 ctx.cancel(id);

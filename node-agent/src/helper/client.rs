@@ -160,6 +160,11 @@ impl Helper {
         Ok(Observations::decode(bytes.as_slice())?)
     }
 
+    /// Why the latest attempt to start a helper has failed. `None` also during an attempt.
+    pub(crate) fn failure(&self) -> Option<String> {
+        self.link.try_lock().ok()?.failure.as_ref().map(|(_, problem)| problem.clone())
+    }
+
     /// Has the helper serve a container's namespace, if the container owns one and runs. May be called again with the same container.
     pub(crate) async fn follow(self: &Arc<Self>, seen: &ContainerInspectResponse) {
         let Some(id) = &seen.id else { return };

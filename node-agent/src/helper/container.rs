@@ -95,8 +95,10 @@ fn command(program: &Path, folder: &Path) -> Vec<String> {
 }
 
 fn beside(agent: &OwnContainer, program: &Path, folder: &Path) -> ContainerCreateBody {
-    let network = if agent.has_host_network { "host".to_owned() } else { format!("container:{}", agent.id) };
-    agent.sibling(command(program, folder), HostConfig { network_mode: Some(network), ..Default::default() })
+    agent.sibling(
+        command(program, folder),
+        HostConfig { network_mode: Some(agent.network_mode()), ..Default::default() },
+    )
 }
 
 async fn on_machine(docker: &Docker, program: &Path, folder: &Path) -> io::Result<ContainerCreateBody> {

@@ -27,16 +27,30 @@ trait Stream: AsyncRead + AsyncWrite + Unpin + Send + 'static {}
 
 impl<T: AsyncRead + AsyncWrite + Unpin + Send + 'static> Stream for T {}
 
-/// What the port says. `None` if it refuses the connection.
-pub(crate) async fn ask(address: SocketAddr, check: &TargetCheck) -> Option<Answer> {
-    let mut is_refused = false;
+/// How far a health check has got.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Reply {
+    /// The port is closed.
+    Refused,
+    /// The connection was neither accepted nor refused.
+    Unreached(Answer),
+    Connected(Answer),
+}
+
+/// What the port says.
+pub(crate) async fn ask(address: SocketAddr, check: &TargetCheck) -> Reply {
+    let mut connecting = None;
     let asked = async {
         let connection = TcpStream::connect(address).await;
-        is_refused = connection.as_ref().is_err_and(|error| error.kind() == ErrorKind::ConnectionRefused);
+        connecting = Some(connection.as_ref().map(drop).map_err(std::io::Error::kind));
         converse(connection.ok()?, address, check).await
     };
     let answer = in_time(check, asked).await;
-    (!is_refused).then_some(answer)
+    match connecting {
+        Some(Ok(())) => Reply::Connected(answer),
+        Some(Err(ErrorKind::ConnectionRefused)) => Reply::Refused,
+        Some(Err(_)) | None => Reply::Unreached(answer),
+    }
 }
 
 /// What a port says on a connection that leads to `address` through a tunnel.
@@ -154,10 +168,10 @@ mod tests {
         });
         let check = TargetCheck { protocol: "HTTP".into(), path: "/".into(), timeout_s: 5, ..TargetCheck::default() };
         for _ in 0..50 {
-            assert_eq!(ask(address, &check).await, Some(Answer::Status(204)));
+            assert_eq!(ask(address, &check).await, Reply::Connected(Answer::Status(204)));
         }
         let encrypted = TargetCheck { protocol: "HTTPS".into(), ..check };
-        assert_eq!(ask(address, &encrypted).await, Some(Answer::Failed), "an open port isn't enough");
+        assert_eq!(ask(address, &encrypted).await, Reply::Connected(Answer::Failed), "an open port isn't enough");
         Ok(())
     }
 }

@@ -5,18 +5,38 @@ use std::collections::BTreeSet;
 use drydock_client::client::{Client, client_token};
 use drydock_client::failure::Failure;
 use drydock_local::projects;
-use drydock_local::projects::registry::{Marks, OwnCluster, Registry};
+use drydock_local::projects::registry::{Marks, OwnCluster, Project, Registry};
 use drydock_local::projects::state;
-use drydock_local::up::{down, holder};
+use drydock_local::up::container::images;
+use drydock_local::up::{down, engine, holder};
 
 use super::{Request, free_ports, loopback_network, shared_ports, stopped_again};
 
 /// How often a new cluster is replaced to get load balancer addresses of its own. Then it is kept, with a note.
 const REDRAWS_MAX: u32 = 3;
 
-pub(super) fn reserve(name: &str, registry: &Registry) -> Result<OwnCluster, Failure> {
+pub(super) async fn reserve(request: &Request<'_>, registry: &Registry) -> Result<OwnCluster, Failure> {
     let ports = free_ports(registry, shared_ports(registry)?)?;
-    Ok(OwnCluster { id: format!("{name}-{:.8}", client_token()?), ports, marks: None })
+    let id = format!("{}-{:.8}", request.plan.name, client_token()?);
+    let is_chosen = request.arguments.image.is_none()
+        && drydock_local::HAS_SERVERS
+        && engine::needs_image(request.arguments.runtime).await;
+    if is_chosen {
+        request.screen.note("note: the engine has a network of its own, so the cluster runs there, in Drydock's image");
+    }
+    Ok(OwnCluster { id, ports, marks: None, uses_image: is_chosen || request.arguments.image.is_some(), image: None })
+}
+
+/// Records the image of `--image`, which a running cluster gets at its next start.
+pub(super) fn adopt_image(project: &mut Project, image: &str) -> Result<(), Failure> {
+    let Some(cluster) = project.cluster.as_mut().filter(|cluster| cluster.is_in_container()) else {
+        let advice = if project.cluster.is_some() { "drydock down --volumes" } else { "drydock dev --destroy" };
+        return Err(Failure::Usage(format!(
+            "this project's data is in a cluster that --image can't use: remove the data with `{advice}` first"
+        )));
+    };
+    cluster.image = Some(image.to_owned()).filter(|image| image != images::LOCAL);
+    Ok(())
 }
 
 pub(super) async fn start(request: &Request<'_>, cluster: &OwnCluster) -> Result<Client, Failure> {

@@ -64,9 +64,14 @@ pub fn stored_layout(data_dir: &Path) -> Option<Layout> {
     serde_json::from_slice(&std::fs::read(data_dir.join(LAYOUT_FILE)).ok()?).ok()
 }
 
+/// Whether a data folder only names the volume of a cluster in a container. The default is the shared cluster.
+pub(crate) fn is_in_container(data_dir: Option<&Path>) -> bool {
+    !crate::HAS_SERVERS || data_dir.and_then(cluster_in).is_some_and(|cluster| cluster.uses_image)
+}
+
 /// Whether a data folder's cluster exists. The default is the shared cluster.
 pub async fn has_data(data_dir: Option<&Path>) -> Result<bool, Failure> {
-    if !crate::HAS_SERVERS {
+    if is_in_container(data_dir) {
         return Volume::of(data_dir)?.exists().await;
     }
     Ok(data_dir.map_or_else(local_cluster::default_path, |folder| Ok(folder.to_owned()))?.join(LAYOUT_FILE).exists())
@@ -75,7 +80,7 @@ pub async fn has_data(data_dir: Option<&Path>) -> Result<bool, Failure> {
 /// The endpoints of a data folder's cluster if it runs. The default is the shared cluster. An open port would prove nothing, because
 /// another cluster may have taken it.
 pub async fn running_endpoint(data_dir: Option<&Path>) -> Result<Option<String>, Failure> {
-    if !crate::HAS_SERVERS {
+    if is_in_container(data_dir) {
         return Volume::of(data_dir)?.published_address().await;
     }
     let folder = data_dir.map_or_else(local_cluster::default_path, |folder| Ok(folder.to_owned()))?;
@@ -135,6 +140,13 @@ pub(crate) fn cluster_here(registry: &Registry) -> Result<Option<&OwnCluster>, F
         Place::Started { project, .. } => project.cluster.as_ref(),
         Place::Unstarted | Place::Outside => None,
     })
+}
+
+/// Whether `--image` means another cluster than that of the current folder's project.
+pub(crate) fn image_is_separate() -> bool {
+    // The option must work even if the registry is damaged.
+    let is_in_container = |registry: Registry| Some(cluster_here(&registry).ok()??.is_in_container());
+    crate::HAS_SERVERS && Registry::read().ok().and_then(is_in_container) != Some(true)
 }
 
 /// The running project's cluster that commands outside all projects reach, because it has the usual ports.

@@ -53,6 +53,11 @@ pub struct OwnCluster {
     pub ports: Ports,
     /// Known once it has run.
     pub marks: Option<Marks>,
+    /// It runs in Drydock's image although this system could run it, and has its data in a volume.
+    #[serde(default)]
+    pub uses_image: bool,
+    /// The image that the user has named. Otherwise each version of Drydock runs its own.
+    pub image: Option<String>,
 }
 
 /// What a cluster draws at random in its first start.
@@ -117,9 +122,18 @@ impl OwnCluster {
         Ok(clusters_folder()?.join(&self.id))
     }
 
+    /// Whether it runs in a container.
+    pub const fn is_in_container(&self) -> bool {
+        self.uses_image || !crate::HAS_SERVERS
+    }
+
     /// Whether its next start is its first. Somebody may have deleted its data by hand.
     pub fn is_new(&self) -> Result<bool, Failure> {
-        Ok(if crate::HAS_SERVERS { super::stored_layout(&self.data_dir()?).is_none() } else { self.marks.is_none() })
+        Ok(if self.is_in_container() {
+            self.marks.is_none()
+        } else {
+            super::stored_layout(&self.data_dir()?).is_none()
+        })
     }
 }
 

@@ -49,7 +49,7 @@ pub struct Arguments {
 /// # Errors
 /// The cluster doesn't stop in time, or something can't be removed.
 pub async fn run(mut arguments: Arguments, screen: Screen) -> Result<(), Failure> {
-    if arguments.data_dir.is_none() && !(crate::HAS_SERVERS && arguments.image == Some(true)) {
+    if arguments.data_dir.is_none() && !(arguments.image == Some(true) && projects::image_is_separate()) {
         arguments.data_dir = choose_folder(arguments.volumes, &screen).await?;
     }
     let folder = arguments.data_dir.clone().map_or_else(local_cluster::default_path, Ok)?;
@@ -115,8 +115,8 @@ async fn objection_to_removal(registry: &Registry) -> Result<Option<String>, Fai
 
 /// Stops a cluster without a look at the projects. The default is the shared cluster.
 pub async fn stop_cluster(data_dir: Option<PathBuf>, volumes: bool, screen: Screen) -> Result<(), Failure> {
-    Box::pin(take_down(Arguments { volumes, data_dir, image: Some(!crate::HAS_SERVERS), only_files: false }, screen))
-        .await
+    let image = Some(projects::is_in_container(data_dir.as_deref()));
+    Box::pin(take_down(Arguments { volumes, data_dir, image, only_files: false }, screen)).await
 }
 
 async fn take_down(arguments: Arguments, screen: Screen) -> Result<(), Failure> {
@@ -159,7 +159,7 @@ async fn take_down(arguments: Arguments, screen: Screen) -> Result<(), Failure> 
 
 /// A running cluster comes before a stopped one. Without Docker, there is only the folder.
 async fn is_in_container(arguments: &Arguments, folder: &Path, volume: &Volume) -> Result<bool, Failure> {
-    if let Some(choice) = arguments.image.or((!crate::HAS_SERVERS).then_some(true)) {
+    if let Some(choice) = arguments.image.or(projects::is_in_container(arguments.data_dir.as_deref()).then_some(true)) {
         return Ok(choice);
     }
     let folder_has_data = folder.join(LAYOUT_FILE).exists();

@@ -1,14 +1,20 @@
-//! Chooses between Docker and simulated containers, and explains the choice.
+//! Chooses between Docker and simulated containers, and explains the choice and the limits of the engine.
 
 use std::io::ErrorKind;
+use std::os::unix::fs::FileTypeExt as _;
 use std::os::unix::net::UnixStream;
+use std::path::{Path, PathBuf};
 
 use bollard::Docker;
 use drydock_client::failure::Failure;
-use drydock_node_agent::runtime::docker::{context, forwards, own_container, user};
+use drydock_node_agent::runtime::docker::location::{Engine, Location};
+use drydock_node_agent::runtime::docker::{context, own_container, user};
 
 use super::Runtime;
 use super::console::Console;
+use super::container::images;
+use super::forwarder::Forwarder;
+use super::layout::Layout;
 
 /// The engine that is wanted, or `None` where containers are simulated.
 ///
@@ -32,12 +38,18 @@ pub async fn runtime(wanted: Runtime, console: &Console) -> Result<Option<Docker
 }
 
 /// The client library's error names neither the socket nor the cause.
-fn diagnosis(reason: &str) -> String {
+pub(crate) fn diagnosis(reason: &str) -> String {
     let context::Selection { host, source } = match context::selection() {
         Ok(selection) => selection,
         Err(problem) => return problem,
     };
     let error = host.strip_prefix("unix://").and_then(|path| UnixStream::connect(path).err());
+    if error.as_ref().is_some_and(|error| error.kind() != ErrorKind::PermissionDenied)
+        && let Some(other) = other_socket()
+    {
+        let other = other.display();
+        return format!("{host} ({source}) can't be used, but there is another engine: set DOCKER_HOST=unix://{other}");
+    }
     let advice = match error.map(|error| error.kind()) {
         Some(ErrorKind::NotFound) if own_container::id().is_some() => {
             "doesn't exist; start this container with -v /var/run/docker.sock:/var/run/docker.sock"
@@ -52,14 +64,83 @@ fn diagnosis(reason: &str) -> String {
     format!("{host} ({source}) {advice}")
 }
 
-/// The engine's address, if its containers can open ports on this machine's network. Otherwise, says what won't work.
-pub(super) async fn on_this_network(docker: &Docker, console: &Console) -> Option<String> {
-    if forwards::reaches_containers(docker).await && !forwards::is_on_bridge(docker).await {
-        return context::selection().ok().map(|selection| selection.host);
+/// A socket of Podman or of rootless Docker that exists. Neither sets Docker's default by itself.
+fn other_socket() -> Option<PathBuf> {
+    let of_user = std::env::var_os("XDG_RUNTIME_DIR").map(PathBuf::from).into_iter();
+    let of_user = of_user.flat_map(|folder| [folder.join("docker.sock"), folder.join("podman/podman.sock")]);
+    // Connecting would start a service that systemd holds in reserve.
+    let is_socket = |path: &PathBuf| path.metadata().is_ok_and(|file| file.file_type().is_socket());
+    let selected = context::selection().ok()?.host;
+    let is_other = |path: &PathBuf| selected.strip_prefix("unix://").map(Path::new) != Some(path);
+    of_user.chain(["/run/podman/podman.sock".into()]).filter(is_other).find(is_socket)
+}
+
+/// Where the engine's containers are.
+///
+/// # Errors
+/// The engine doesn't respond.
+pub async fn locate(docker: &Docker) -> Result<Location, Failure> {
+    let engine = Engine::inspect(docker).await;
+    engine.map(Engine::location).map_err(|error| Failure::Other(format!("Docker doesn't describe itself: {error}")))
+}
+
+/// Whether a cluster in Drydock's image would reach the tasks that a cluster on this machine can't. Its port would be published on the
+/// engine's machine, which a development container doesn't reach.
+pub(crate) fn is_helped_by_image(location: Location) -> bool {
+    matches!(location, Location::Rootless | Location::VirtualMachine) && own_container::id().is_none()
+}
+
+/// Whether a new cluster should run in Drydock's image. Without that image it runs on the machine, and says what won't work.
+pub async fn needs_image(wanted: Runtime) -> bool {
+    if wanted == Runtime::Simulated {
+        return false;
     }
-    console.line(
-        "note: Docker's network isn't this machine's, as with Docker Desktop, so load balancers may not reach awsvpc tasks. \
-         `drydock up --image` runs the cluster beside its tasks",
-    );
-    None
+    let Ok(docker) = user::engine().await else { return false };
+    locate(&docker).await.is_ok_and(is_helped_by_image) && images::resolve(images::LOCAL).is_ok()
+}
+
+/// Why load balancers can't reach tasks, and what to do about it.
+pub(crate) const fn obstacle(location: Location) -> Option<(&'static str, &'static str)> {
+    const USE_IMAGE: &str = "`drydock up --image` runs the cluster beside its tasks";
+    Some(match location {
+        Location::Here => return None,
+        Location::AroundThisContainer => {
+            ("this container is on Docker's bridge", "Start it with --network host, or run Drydock's own image")
+        }
+        Location::Rootless => ("a rootless engine has a network of its own", USE_IMAGE),
+        Location::VirtualMachine => ("Docker's network isn't this machine's, as with Docker Desktop", USE_IMAGE),
+        Location::Remote => {
+            ("Docker is reached by TCP, and may be on another machine", "Run Drydock on Docker's machine")
+        }
+    })
+}
+
+/// Says at once what won't work with an engine's location.
+fn warn_of(location: Location, console: &Console) {
+    if let Some((reason, remedy)) = obstacle(location) {
+        let verb =
+            if matches!(location, Location::Remote | Location::AroundThisContainer) { "may not" } else { "can't" };
+        console.line(&format!(
+            "note: {reason}, so load balancers {verb} reach awsvpc tasks, which include all of Fargate's. {remedy}"
+        ));
+    }
+}
+
+/// What listens on tasks' ports, where several agents would take them from each other.
+///
+/// # Errors
+/// It can't start.
+pub fn forwarder(location: Option<Location>, layout: &Layout) -> Result<Option<Forwarder>, Failure> {
+    (location == Some(Location::Here) && layout.instances > 1).then(Forwarder::start).transpose()
+}
+
+/// Like [`locate`], for a cluster that is starting, with the warning. `None` if containers are simulated.
+///
+/// # Errors
+/// The engine doesn't respond.
+pub async fn announce(docker: Option<&Docker>, console: &Console) -> Result<Option<Location>, Failure> {
+    let Some(docker) = docker else { return Ok(None) };
+    let location = locate(docker).await?;
+    warn_of(location, console);
+    Ok(Some(location))
 }

@@ -16,7 +16,8 @@ use drydock_client::output::words::{name_of, number, short_id};
 use drydock_client::pages;
 use drydock_commands::service::{event_for_people, event_line};
 use drydock_commands::{task, task_definition, wait};
-use drydock_node_agent::runtime::docker::{forwards, user};
+use drydock_node_agent::runtime::docker::location::Location;
+use drydock_node_agent::runtime::docker::user;
 use drydock_proto::ecs::{
     CreateServiceRequest, DescribeTaskDefinitionRequest, ListTasksRequest, RegisterTaskDefinitionRequest,
     RunTaskRequest, Service, Task, UpdateServiceRequest,
@@ -25,7 +26,7 @@ use drydock_proto::elasticloadbalancingv2::TargetTypeEnum;
 use serde::de::DeserializeOwned;
 
 use super::console::Console;
-use super::{example_address, example_shop, image};
+use super::{engine, example_address, example_shop, image};
 
 /// Wait for all tasks of an example to be RUNNING (a service) or STOPPED (a job).
 const EXAMPLE_MAX: Duration = Duration::from_secs(120);
@@ -135,7 +136,7 @@ pub async fn show(
     }
     let address = example_address::answers(context, name, start + EXAMPLE_MAX).await?;
     if let Some(docker) = docker.filter(|_| address.as_ref().is_some_and(|url| !url.contains(".localhost")))
-        && forwards::is_on_bridge(docker).await
+        && engine::locate(docker).await? == Location::AroundThisContainer
     {
         console.line(&format!("{name} answers at these; its load balancer needs `docker run --network host`"));
         return Ok(tasks.iter().flat_map(bindings).next());

@@ -87,9 +87,7 @@ pub async fn make_hello(docker: &Docker) -> Result<(), Failure> {
     let writer =
         tokio::task::spawn_blocking(move || write_tar(Parts { sender, part: Vec::new() }, &program, &libraries));
     let body = bollard::body_try_stream(tokio_stream::wrappers::ReceiverStream::new(receiver));
-    let tag = HELLO.rsplit(':').next().unwrap_or("latest");
-    // Docker wants the tag; Podman reads it from the name alone.
-    let options = CreateImageOptionsBuilder::default().from_src("-").repo(HELLO).tag(tag).changes(changes).build();
+    let options = CreateImageOptionsBuilder::default().from_src("-").repo(HELLO).changes(changes).build();
     let import = async {
         let mut steps = docker.create_image(Some(options), Some(body), None);
         while let Some(step) = steps.next().await {

@@ -10,7 +10,7 @@ pub mod container;
 pub mod detached;
 pub mod detours;
 pub mod down;
-mod engine;
+pub mod engine;
 pub mod engine_flags;
 mod erase;
 pub mod example;
@@ -44,7 +44,7 @@ use children::Children;
 use clap::Args;
 use console::Console;
 use container::front::Outcome;
-use container::{Site, launcher};
+use container::{Site, images, launcher};
 use detours::Detours;
 use drydock_client::client::Client;
 use drydock_client::context::Context;
@@ -56,14 +56,14 @@ use drydock_client::{flags, local_cluster, locate};
 use drydock_commands::names;
 use drydock_model::cidr::Cidr;
 use drydock_node_agent::leftovers;
-use drydock_node_agent::runtime::docker::forwards;
+use drydock_node_agent::runtime::docker::context;
+use drydock_node_agent::runtime::docker::location::Location;
 use drydock_proto::control::{LocateRequest, Names};
 pub use engine::runtime;
 use example::Example;
 use exposure::Exposure;
-use forwarder::Forwarder;
 use holder::Phase;
-use layout::{DataDir, Layout, Wishes};
+use layout::{DataDir, Wishes};
 use machines::Machines;
 use next_steps::{Subject, next_steps};
 use replacing::{Replacing, When};
@@ -108,8 +108,8 @@ pub struct Arguments {
     #[arg(long, value_name = "FOLDER")]
     data_dir: Option<PathBuf>,
     /// Runs the cluster in a container of Drydock's image, behind one published port and with its data in a Docker volume. This is for
-    /// engines in a virtual machine, and the default on macOS.
-    #[arg(long, value_name = "IMAGE", num_args = 0..=1, default_missing_value = launcher::DEFAULT_IMAGE)]
+    /// rootless Docker and engines in a virtual machine, and the default on macOS.
+    #[arg(long, value_name = "IMAGE", num_args = 0..=1, default_missing_value = images::LOCAL)]
     image: Option<String>,
     /// Starts an example, and shows its progress until it runs.
     #[arg(long, value_enum, value_name = "NAME")]
@@ -196,7 +196,7 @@ pub struct Arguments {
 impl Arguments {
     /// The image, if the cluster runs in a container.
     fn image(&self) -> Option<&str> {
-        self.image.as_deref().or((!crate::HAS_SERVERS).then_some(launcher::DEFAULT_IMAGE))
+        self.image.as_deref().or((!crate::HAS_SERVERS).then_some(images::LOCAL))
     }
 
     fn down_command(&self) -> String {
@@ -282,7 +282,7 @@ pub async fn run(arguments: Arguments, screen: Screen) -> Result<(), Failure> {
         return detached::launch(&arguments, &words, detached::Transcript::new(screen, false)).await;
     }
     if let Some(image) = arguments.image() {
-        return launcher::run(image, &arguments, &words);
+        return Box::pin(launcher::run(image, &arguments, &words)).await;
     }
     let path = arguments.data_dir.clone().map_or_else(local_cluster::default_path, Ok)?;
     if arguments.in_background {
@@ -335,9 +335,10 @@ async fn run_cluster(arguments: &Arguments, path: &Path, site: &Site, screen: Sc
     arguments.configure(&mut children)?;
     children.exposure = Exposure::at(site, &layout, arguments, data.path())?;
     children.agent_grace = site.outside().map_or(children.agent_grace, |outside| outside.agent_grace);
+    let location = engine::announce(docker.as_ref(), &console).await?;
     match (site, &docker) {
-        (Site::Machine, Some(docker)) => {
-            children.exposure.low_ports_engine = engine::on_this_network(docker, &console).await
+        (Site::Machine, _) if location == Some(Location::Here) => {
+            children.exposure.low_ports_engine = context::selection().ok().map(|selection| selection.host);
         }
         (Site::Inner(_), Some(docker)) => {
             // Containers of an earlier run have another published port, and another owner in their labels.
@@ -346,7 +347,7 @@ async fn run_cluster(arguments: &Arguments, path: &Path, site: &Site, screen: Sc
         _ => {}
     }
     // Until all has stopped.
-    let forwarder = forwarder(docker.as_ref(), &layout).await?;
+    let forwarder = engine::forwarder(location, &layout)?;
     children.port_forwarder = forwarder.as_ref().map(|forwarder| forwarder.socket().to_owned());
     let mut interrupted = std::pin::pin!(interruption(site));
     let ended = {
@@ -447,19 +448,6 @@ async fn remove_leftovers(docker: &Docker, data: &DataDir, arguments: &Arguments
 fn clean_up(arguments: &Arguments) -> String {
     let folder = arguments.data_dir.as_ref().map(|folder| format!(" --data-dir {}", folder.display()));
     format!("drydock up --clean{}", folder.unwrap_or_default())
-}
-
-/// What listens on tasks' ports, where several agents would take them from each other.
-///
-/// # Errors
-/// It can't start.
-pub async fn forwarder(docker: Option<&Docker>, layout: &Layout) -> Result<Option<Forwarder>, Failure> {
-    match docker.filter(|_| layout.instances > 1) {
-        Some(docker) if forwards::reaches_containers(docker).await && !forwards::is_on_bridge(docker).await => {
-            Forwarder::start().map(Some)
-        }
-        _ => Ok(None),
-    }
 }
 
 /// Starts everything; goes on for ever, or with `--once` until all is there.

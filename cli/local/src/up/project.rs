@@ -8,6 +8,7 @@ use drydock_client::local_cluster;
 use drydock_client::options::{Options, named};
 
 use super::Arguments;
+use super::container::images;
 use crate::projects;
 use crate::projects::registry::{OwnCluster, Registry};
 
@@ -48,7 +49,14 @@ pub(super) async fn complete(arguments: Arguments, words: &mut Vec<OsString>) ->
         (is_new && !arguments.fast, "--fast".to_owned()),
         (is_new && arguments.api_port.is_none(), format!("--api-port={}", cluster.ports.api)),
         // A container doesn't remember its published port.
-        ((is_new || !crate::HAS_SERVERS) && arguments.aws_port.is_none(), format!("--aws-port={}", cluster.ports.aws)),
+        (
+            (is_new || cluster.is_in_container()) && arguments.aws_port.is_none(),
+            format!("--aws-port={}", cluster.ports.aws),
+        ),
+        (
+            cluster.is_in_container() && arguments.image.is_none(),
+            format!("--image={}", cluster.image.as_deref().unwrap_or(images::LOCAL)),
+        ),
     ];
     words.extend(defaults.into_iter().filter(|(applies, _)| *applies).map(|(_, word)| word.into()));
     parse(words)
@@ -58,8 +66,8 @@ async fn find(arguments: &Arguments) -> Result<Option<OwnCluster>, Failure> {
     if let Some(folder) = &arguments.data_dir {
         return Ok(projects::cluster_in(folder));
     }
-    // The parent of a background process has already looked. On Linux, a project's cluster is never in a container.
-    if arguments.in_background || (crate::HAS_SERVERS && arguments.image.is_some()) {
+    // The parent of a background process has already looked.
+    if arguments.in_background || (arguments.image.is_some() && projects::image_is_separate()) {
         return Ok(None);
     }
     let registry = Registry::read()?;

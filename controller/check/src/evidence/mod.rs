@@ -6,6 +6,7 @@ mod containers;
 mod databases;
 mod drops;
 mod keep_alive;
+mod machine;
 mod names;
 mod ports;
 mod scene;
@@ -51,6 +52,7 @@ const EXAMINERS: &[Examiner] = &[
     databases::examine,
     drops::examine,
     keep_alive::examine,
+    machine::examine,
     names::examine,
     ports::examine,
 ];

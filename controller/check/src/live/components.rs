@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use drydock_model::reasons::LocalCause;
 use drydock_proto::control::{Finding, FindingResource, Verdict};
 use drydock_state::query::Node;
 use drydock_state::query::catalog::Reference;
@@ -17,7 +18,7 @@ use super::stopped::Causes;
 use super::{Facts, List, service_resource};
 use crate::managed::{GATEWAY_TYPE, PROVIDER_TYPE};
 use crate::workload::DAEMON_TYPE;
-use crate::{Account, Draft, Rule};
+use crate::{Account, Draft, Rule, machine};
 
 pub(super) fn resource(component: &Component) -> FindingResource {
     let kind_in_arn = component.arn.split(':').nth(5).unwrap_or_default();
@@ -76,6 +77,11 @@ pub(super) fn examine(facts: &Facts<'_>, list: &mut List<'_, '_>, is_wanted: fn(
     {
         let mut services = neighbours.remove(&position).unwrap_or_default();
         match (component.category, component.condition) {
+            (_, Condition::Failing) if LocalCause::of(&component.problem) == Some(LocalCause::Machine) => {
+                let cause =
+                    sentence(&format!("{} {} has failed. {}", component.kind, component.name, component.problem));
+                list.add(machine::fault(Verdict::FailingHere, resource(component), cause));
+            }
             (Category::LoadBalancer, _) if (facts.mostly_fails)(component) => server_errors(component, &services, list),
             (Category::Database, Condition::Failing | Condition::Idle) => {
                 // If a running database has the same groups and port, a rule says nothing about this database.

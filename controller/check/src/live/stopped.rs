@@ -1,6 +1,6 @@
 //! Tells from ECS's messages which kind of failure a task has, and which findings can be its cause.
 
-use drydock_model::reasons::{Barrier, Lack, StartStep, StopReason, TargetTrouble, lacks_program};
+use drydock_model::reasons::{Barrier, Lack, LocalCause, StartStep, StopReason, TargetTrouble, lacks_program};
 use drydock_proto::control::{Finding, TaskFailure, Verdict};
 use drydock_proto::ecs::{ContainerDefinition, HealthStatus, Task, TaskDefinition};
 use drydock_words::failure::{failed_checks, to_blame};
@@ -10,6 +10,7 @@ use super::rules::{
     CONTAINER_EXITED, CONTAINER_UNHEALTHY, HEALTH_CHECK_STATUS, IMAGE_PULL_FAILED, LOGGING_FAILED, MISSING_SECRET_KEY,
     NO_FREE_ADDRESS, OUT_OF_MEMORY, SECRET_UNAVAILABLE, TARGET_UNHEALTHY, TARGET_UNUSED, TASK_START_FAILED,
 };
+use crate::machine::{FAULT_FIX, FAULT_SYMPTOM, MACHINE_FAULT};
 use crate::{Rule, is_failure, network, permissions};
 
 const EXITED: &str = "Essential container in task exited";
@@ -60,6 +61,7 @@ impl Causes {
                     "grace-period-too-short",
                     "health-check-port",
                     "local-balancer-address",
+                    MACHINE_FAULT.name,
                 ];
                 names.contains(&name)
                     || (is_blocked && is_among(network::RULES))
@@ -175,6 +177,16 @@ impl Diagnosis {
     }
 
     fn of_start(reason: &str, container: Option<&ContainerDefinition>) -> Self {
+        match LocalCause::of(reason) {
+            Some(LocalCause::Machine) => return Self::new(&MACHINE_FAULT, Causes::NONE, FAULT_SYMPTOM, FAULT_FIX),
+            Some(LocalCause::Registry) => {
+                let symptom = "Unknown, because the registry hasn't told this machine whether it has the image.";
+                let fix = "Check the registry's host name, and this machine's network, proxy and `docker login`. \
+                           An image that is built or pulled here needs no registry.";
+                return Self::new(&IMAGE_PULL_FAILED, Causes::Named(&["missing-image"]), symptom, fix);
+            }
+            None => {}
+        }
         let (rule, causes, fix): (&Rule, &[&str], String) = match (StartStep::of(reason), Lack::of(reason)) {
             (_, Some(Lack::SecretKey { .. })) => {
                 (&MISSING_SECRET_KEY, &[], "Add the key to the secret, or correct the key in valueFrom.".to_owned())

@@ -8,7 +8,7 @@ use drydock_engine::RuntimeError;
 
 use super::adoption::{self, Postponed};
 use super::own_container::OwnContainer;
-use super::{DockerRuntime, firelens, initialization};
+use super::{DockerRuntime, firelens, machine_fault};
 
 struct Translation<'a> {
     container: Option<&'a OwnContainer>,
@@ -98,7 +98,7 @@ impl Translation<'_> {
         match container.outside(Path::new(path)) {
             Some(outside) => Ok(outside.display().to_string()),
             None if is_within(path, self.storage) && !is_within(path, self.functions.as_slice()) => Ok(path.to_owned()),
-            None => Err(initialization(format!(
+            None => Err(machine_fault(format!(
                 "Docker can't mount {path}, because it is in no volume of the agent's container. Start that container with a \
                  volume for the folder (docker run -v)"
             ))),

@@ -16,6 +16,7 @@ use drydock_model::arn::short_name;
 
 use super::cgroup_lock::CgroupLock;
 use super::cpu::{self, CPU_SHARES_MAX, CPU_SHARES_MIN, CPU_UNITS_A_VCPU};
+use super::location;
 use super::{LABEL_TASK, connection};
 
 /// Microseconds over which a CPU quota holds: 100 ms, as ECS's agent has it.
@@ -76,10 +77,8 @@ impl Size {
 impl Cgroups {
     /// Where this agent can make those that Docker then finds.
     pub(crate) fn of(docker: &SystemInfo) -> Self {
-        let kernel = fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default();
-        let is_here = docker.kernel_version.as_deref() == Some(kernel.trim());
-        let rootless = docker.security_options.iter().flatten().any(|option| option.contains("name=rootless"));
-        if !is_here || rootless || !rustix::process::geteuid().is_root() {
+        if !location::has_this_kernel(docker) || location::is_rootless(docker) || !rustix::process::geteuid().is_root()
+        {
             return Self::Nowhere;
         }
         // In a container of its own the agent may see a part of the tree as the whole: only the whole has, or lacks, these files.

@@ -4,6 +4,8 @@
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Complaint<'a> {
     AddressHeld,
+    /// The task definition has an invalid `systemControls`, `extraHosts` or `dnsServers`.
+    BadNetworkSetting,
     /// The storage driver can't limit a container's disk.
     DiskUnbounded,
     /// Podman keeps a container while others share its namespaces.
@@ -14,9 +16,13 @@ pub(crate) enum Complaint<'a> {
     Lost(&'a str),
     NameTaken,
     NetworkGone,
+    /// The registry wants a login, or a newer one.
+    NoLogin,
     /// The image wasn't built for the platform.
     OtherPlatform,
     PortTaken,
+    /// The registry wasn't reached, isn't trusted, or limits this machine's pulls.
+    RegistryUnusable,
     RemovalUnderWay,
 }
 
@@ -26,6 +32,7 @@ impl Complaint<'_> {
         let has_any = |phrases: &[&str]| phrases.iter().any(|phrase| message.contains(phrase));
         match self {
             Self::AddressHeld => has_any(&["address already in use", "is already allocated to container"]),
+            Self::BadNetworkSetting => has_any(&["sysctl", "/proc/sys/", "add-host", "invalid ip address", "dns"]),
             Self::DiskUnbounded => has_any(&["storage-opt", "quota"]),
             Self::HasDependents => has_any(&["has dependent containers"]),
             Self::ImageUnavailable => has_any(&[
@@ -47,9 +54,72 @@ impl Complaint<'_> {
             }
             Self::NameTaken => has_any(&["name is already in use"]),
             Self::NetworkGone => message.contains("network") && message.contains("not found"),
-            Self::OtherPlatform => has_any(&["no matching manifest", "platform"]),
+            Self::NoLogin => has_any(&["no basic auth", "authorization token has expired", "unauthorized"]),
+            Self::OtherPlatform => has_any(&["no matching manifest", "platform", "no image found in"]),
             Self::PortTaken => has_any(&["already allocated", "already in use"]),
+            Self::RegistryUnusable => has_any(&[
+                "dial tcp",
+                "dial udp",
+                "proxyconnect",
+                "tls handshake timeout",
+                "client.timeout exceeded",
+                "context deadline exceeded",
+                "connection reset by peer",
+                "x509: ",
+                "toomanyrequests",
+                "429 too many requests",
+                // Podman doesn't assume Docker Hub unless it is configured to.
+                "short-name",
+            ]),
             Self::RemovalUnderWay => has_any(&["already in progress"]),
         }
     }
+}
+
+/// The errors that only a machine can cause, whatever the task definition says, and the correction of each.
+const REMEDIES: [(&[&str], &str); 11] = [
+    (&["no space left on device", "disk quota exceeded"], "Free disk space, for example with `docker system prune`"),
+    (
+        &["too many open files", "cannot allocate memory", "resource temporarily unavailable"],
+        "Stop other containers, or give the engine more memory, processes and open files",
+    ),
+    (
+        &["error setting rlimit", "setrlimit"],
+        "Raise the engine's own limits, or lower the task's ulimits for this machine",
+    ),
+    (
+        &["iptables failed", "iptables: ", "ip6tables", "netavark", "failed to setup ip tables"],
+        "Restart the engine, which loses its rules when the firewall is reloaded",
+    ),
+    (
+        &["all predefined address pools", "non-overlapping ipv4 address pool"],
+        "Remove unused networks with `docker network prune`",
+    ),
+    (
+        &["cgroup mountpoint does not exist", "cannot enter cgroupv2", "controller `", "cfs scheduler"],
+        "Use cgroup v2, and delegate its controllers cpu and memory to the engine's user",
+    ),
+    (
+        &["insufficient uids or gids", "subordinate ids", "cannot setresuid", "cannot setresgid"],
+        "Give the engine's user more ids in /etc/subuid and /etc/subgid",
+    ),
+    (&["apparmor_parser", "docker-default profile"], "Install AppArmor's tools, and restart the engine"),
+    (&["mounts denied", "is not shared from the host"], "Share the folder with the engine's virtual machine"),
+    (
+        &["could not select device driver", "error gathering device information", "nvidia-container-cli"],
+        "Run the task on a machine that has the device and its driver",
+    ),
+    (
+        &["port is already allocated", "bind: address already in use", "cannot expose privileged port"],
+        "Stop the program that has the port, or let the engine open it",
+    ),
+];
+
+/// What to do about an error, if the machine has caused it.
+pub(crate) fn remedy(message: &str) -> Option<&'static str> {
+    let message = message.to_lowercase();
+    REMEDIES
+        .iter()
+        .find(|(phrases, _)| phrases.iter().any(|phrase| message.contains(phrase)))
+        .map(|(_, remedy)| *remedy)
 }

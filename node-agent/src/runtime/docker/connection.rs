@@ -51,10 +51,18 @@ pub async fn connect(setting: Option<&str>) -> Result<Docker, Error> {
 }
 
 /// Names the version, which bollard drops from the path, and writes a login in the alphabet that the engine reads: it passes
-/// over one that it can't read.
+/// over one that it can't read. An import's changes become parameters of their own, because Podman doesn't split bollard's lines.
 fn prepare(mut request: BollardRequest, version: &ClientVersion) -> BollardRequest {
     let mut parts = request.uri().clone().into_parts();
-    let versioned = parts.path_and_query.as_ref().map(|path| format!("/v{version}{path}"));
+    let versioned = parts.path_and_query.as_ref().map(|path| match path.query() {
+        Some(query) if path.path().ends_with("/images/create") => {
+            let split = |pair: &str| {
+                if pair.starts_with("changes=") { pair.replace("%0A", "&changes=") } else { pair.to_owned() }
+            };
+            format!("/v{version}{}?{}", path.path(), query.split('&').map(split).collect::<Vec<_>>().join("&"))
+        }
+        _ => format!("/v{version}{path}"),
+    });
     parts.path_and_query = versioned.and_then(|path| path.parse().ok());
     if let Ok(uri) = Uri::from_parts(parts) {
         *request.uri_mut() = uri;
@@ -176,13 +184,13 @@ mod tests {
     fn requests_name_the_version_and_logins_are_url_safe() {
         let version = ClientVersion { major_version: 1, minor_version: 41 };
         let request = |login: &str| {
-            let built =
-                hyper::Request::post("unix://2f73/images/create?fromImage=a%2Fb").header("X-Registry-Auth", login);
+            let built = hyper::Request::post("unix://2f73/images/create?fromImage=a%2Fb&changes=A%0AB")
+                .header("X-Registry-Auth", login);
             let request: BollardRequest = built.body(bollard::body_full("".into())).unwrap();
             prepare(request, &version)
         };
         let prepared = request("a+b/c==");
-        assert_eq!(prepared.uri(), "unix://2f73/v1.41/images/create?fromImage=a%2Fb");
+        assert_eq!(prepared.uri(), "unix://2f73/v1.41/images/create?fromImage=a%2Fb&changes=A&changes=B");
         assert_eq!(prepared.headers()["x-registry-auth"], "a-b_c==");
     }
 

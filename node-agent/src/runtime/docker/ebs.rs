@@ -13,7 +13,7 @@ use drydock_proto::agent::EbsVolume;
 use drydock_proto::ecs::TaskFilesystemType;
 use tokio::sync::{Mutex, MutexGuard};
 
-use super::{DockerRuntime, LABEL_INSTANCE, LABEL_TASK, connection, error, failed, initialization, pause, volume};
+use super::{DockerRuntime, LABEL_INSTANCE, LABEL_TASK, connection, error, failed, machine_fault, pause, volume};
 
 /// The volume's id, on the volume and on the containers of its task.
 pub(super) const LABEL_VOLUME: &str = "drydock.ebs-volume";
@@ -163,7 +163,7 @@ pub(super) async fn delete(runtime: &DockerRuntime, volume_id: &str) -> Result<(
         }
     }
     volume::remove_one(&runtime.docker, &name).await.map_err(|cause| match cause.kind {
-        FailureKind::Failed => initialization(cause.message),
+        FailureKind::Failed => machine_fault(cause.message),
         _ => cause,
     })
 }

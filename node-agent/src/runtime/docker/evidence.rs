@@ -1,6 +1,6 @@
 //! Observes containers for `drydock check`. It remembers what the runtime has seen of them anyway, so a check costs Docker almost nothing.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
@@ -10,7 +10,9 @@ use drydock_engine::limits::Millis;
 use drydock_engine::{Observation, ObservedState, PAUSE_CONTAINER};
 use drydock_model::arn::short_name;
 use drydock_proto::agent::observation::Fact;
-use drydock_proto::agent::{ImageFacts, KilledAfterTimeout, KnownAliases, Observations};
+use drydock_proto::agent::{
+    self, ImageFacts, KilledAfterTimeout, KnownAliases, MachineFault, MachineFaultKind, Observations,
+};
 use futures_util::future::join_all;
 use prost::Message as _;
 
@@ -127,6 +129,9 @@ pub(super) async fn gather(runtime: &DockerRuntime) -> Observations {
             response
                 .gaps
                 .push("Without the network helper, dropped packets and failed lookups aren't seen.".to_owned());
+            if let Some(problem) = runtime.helper.as_ref().and_then(|helper| helper.failure()) {
+                response.observations = without_helper(&containers, &problem);
+            }
         }
         None => {}
     }
@@ -146,6 +151,19 @@ pub(super) async fn gather(runtime: &DockerRuntime) -> Observations {
         response.gaps.push("The agent has too many observations, and has left out the oldest.".to_owned());
     }
     response
+}
+
+/// These aren't kept, because they stop being true as soon as a helper starts.
+fn without_helper(containers: &[Container], problem: &str) -> Vec<agent::Observation> {
+    let tasks: BTreeSet<&String> = containers.iter().map(|container| &container.task_id).collect();
+    let fault = MachineFault { kind: MachineFaultKind::NoHelper.into(), detail: problem.to_owned() };
+    let observe = |task_id: &String| agent::Observation {
+        task_id: task_id.clone(),
+        count: 1,
+        fact: Some(Fact::MachineFault(fault.clone())),
+        ..Default::default()
+    };
+    tasks.into_iter().map(observe).collect()
 }
 
 /// Has the helper read the containers' processes. Without a helper, the agent tries that itself.

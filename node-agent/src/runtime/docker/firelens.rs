@@ -12,7 +12,7 @@ use drydock_model::arn::short_name;
 use drydock_proto::ecs::{FirelensConfigurationType, NetworkMode};
 
 use super::router::{BUFFER_LIMIT, Included, PORT, fluent_bit, fluentd, has_outputs, is_routed, listens_on, router};
-use super::{DockerRuntime, connection, create, failed, initialization};
+use super::{DockerRuntime, connection, create, failed, initialization, machine_fault};
 
 /// The longest path that a unix socket can have.
 const SOCKET_BYTES_MAX: usize = 107;
@@ -64,7 +64,7 @@ fn socket(folder: &Path) -> Result<PathBuf, RuntimeError> {
 pub(super) fn check_length(socket: &Path) -> Result<(), RuntimeError> {
     if socket.as_os_str().len() > SOCKET_BYTES_MAX {
         let text = format!("the agent's folder has too long a path for FireLens' socket: {}", socket.display());
-        return Err(initialization(text));
+        return Err(machine_fault(text));
     }
     Ok(())
 }
@@ -106,7 +106,7 @@ fn route(
     let sockets = sockets.parent().unwrap_or(folder);
     let written = std::fs::create_dir_all(sockets)
         .and_then(|()| files.iter().try_for_each(|(name, text, _)| std::fs::write(folder.join(name), text)));
-    written.map_err(|error| initialization(format!("unable to generate the FireLens config file: {error}")))?;
+    written.map_err(|error| machine_fault(format!("unable to generate the FireLens config file: {error}")))?;
     hand_over(sockets, spec.definition().user.as_deref().unwrap_or_default())?;
     let binds = files.iter().map(|(name, _, target)| format!("{}:{target}:ro", folder.join(name).display()));
     let binds = binds.chain([format!("{}:/var/run", sockets.display())]);
@@ -136,7 +136,7 @@ fn hand_over(sockets: &Path, user: &str) -> Result<(), RuntimeError> {
         }
         given => given,
     };
-    given.map_err(|error| initialization(format!("unable to set the ownership of FireLens' socket folder: {error}")))
+    given.map_err(|error| machine_fault(format!("unable to set the ownership of FireLens' socket folder: {error}")))
 }
 
 /// The router's address in bridge mode, once it runs: containers depend on that.

@@ -10,17 +10,14 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use bollard::Docker;
 use bollard::models::ContainerInspectResponse;
-use bollard::query_parameters::InspectNetworkOptions;
 use drydock_engine::{ObservedState, RuntimeError};
-use drydock_model::cidr::Cidr;
 use drydock_proto::ecs::{ContainerDefinition, PortMapping};
 use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::UnixStream;
 
-use super::{DockerRuntime, connection, error, failed, observe, ports, vpc};
+use super::{DockerRuntime, connection, error, failed, observe, of_machine, ports};
 use crate::config::DockerConfig;
 
 /// Ports of a container that are forwarded to it: `8080/tcp=127.0.0.1:80,…`.
@@ -63,25 +60,6 @@ pub struct Refused {
     pub udp: bool,
     /// The operating system's reason.
     pub why: String,
-}
-
-/// Whether containers in bridge mode can be reached from here by their own addresses: not where Docker's machine is another one,
-/// or a virtual one.
-pub async fn reaches_containers(docker: &Docker) -> bool {
-    let ranges = bridge(docker).await;
-    connection::is_local(None) && ranges.iter().any(|range| vpc::is_routed(*range))
-}
-
-/// Whether this process is itself in a container on Docker's bridge, where the ports that it opens aren't the machine's.
-pub async fn is_on_bridge(docker: &Docker) -> bool {
-    bridge(docker).await.iter().any(|range| vpc::is_default_router(&range.router().to_string()))
-}
-
-/// The ranges of Docker's bridge.
-async fn bridge(docker: &Docker) -> Vec<Cidr> {
-    let network = docker.inspect_network("bridge", None::<InspectNetworkOptions>).await.ok();
-    let config = network.and_then(|network| network.ipam?.config).unwrap_or_default();
-    config.iter().filter_map(|config| config.subnet.as_deref()?.parse().ok()).collect()
 }
 
 /// The mappings of a container that are forwarded, as Docker writes ports.
@@ -160,12 +138,13 @@ pub(crate) async fn claim(runtime: &DockerRuntime, runtime_id: &str) -> Result<(
     if !runtime.wanted_ports.forwards.set(runtime_id, wanted.clone()) {
         return Ok(());
     }
-    let refused = tell(runtime).await.map_err(|cause| failed(format!("ports can't be forwarded: {cause}")))?;
+    let refused =
+        tell(runtime).await.map_err(|cause| of_machine(failed(format!("ports can't be forwarded: {cause}"))))?;
     let taken = refused.iter().find(|one| wanted.iter().any(|own| (own.listen, own.udp) == (one.listen, one.udp)));
     let Some(Refused { listen, why, .. }) = taken else { return Ok(()) };
     forget(runtime, runtime_id);
     // Docker's own words.
-    Err(failed(format!("Bind for {listen} failed: port is already allocated: {why}")))
+    Err(of_machine(failed(format!("Bind for {listen} failed: port is already allocated: {why}"))))
 }
 
 /// The container is about to be stopped: whoever connects from now on is answered by another one.

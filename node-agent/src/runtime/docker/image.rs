@@ -10,7 +10,8 @@ use bollard::models::{CreateImageInfo, Identity, SystemInfo};
 use bollard::query_parameters::CreateImageOptionsBuilder;
 use drydock_engine::limits::Millis;
 use drydock_engine::{ContainerSpec, FailureKind, RuntimeError, repository};
-use drydock_model::registry::host;
+use drydock_model::reasons::LocalCause;
+use drydock_model::registry::{host, is_ecr};
 use drydock_proto::ecs::{CpuArchitecture, LaunchType, OsFamily};
 use futures_util::{Stream, StreamExt as _};
 use tokio::time::Instant;
@@ -30,6 +31,8 @@ const ANSWER_MAX: Duration = Duration::from_secs(10);
 const SILENT_MS: Millis = 60_000;
 /// How often the log says how far a pull is.
 const PROGRESS_EVERY: Duration = Duration::from_secs(5);
+/// AWS's platform for a task definition without a `runtimePlatform`.
+const DEFAULT_PLATFORM: &str = "linux/amd64";
 /// This machine, as Docker names it.
 const OWN_PLATFORM: &str = if cfg!(target_arch = "aarch64") { "linux/arm64" } else { "linux/amd64" };
 
@@ -186,14 +189,25 @@ fn familiar(name: &str) -> &str {
 
 /// Pulls a container's image. Its registry must say something within `answer`.
 async fn pull(runtime: &DockerRuntime, spec: &ContainerSpec, answer: Duration) -> Result<(), RuntimeError> {
-    if is_for_other_architecture(spec)? {
-        match pull_platform(runtime, spec, Some(OWN_PLATFORM), answer).await {
-            // The machine may be able to emulate the task's architecture.
-            Err(error) if Complaint::OtherPlatform.is_in(&error.message) => {}
-            result => return result,
+    let (preferred, fallback) = platforms(spec)?;
+    let result = match (pull_platform(runtime, spec, preferred, answer).await, fallback) {
+        // The machine may be able to emulate the task's architecture.
+        (Err(error), Some(_)) if Complaint::OtherPlatform.is_in(&error.message) => {
+            pull_platform(runtime, spec, fallback, answer).await
         }
+        (result, _) => result,
+    };
+    result.map_err(|error| blame(error, spec))
+}
+
+/// Marks a pull that has failed without the registry's verdict on the image.
+fn blame(error: RuntimeError, spec: &ContainerSpec) -> RuntimeError {
+    // On AWS, the execution role logs in to ECR, so a refusal there is about this machine's login.
+    let lacks_login = host(&spec.image()).is_some_and(is_ecr) && Complaint::NoLogin.is_in(&error.message);
+    if error.kind == FailureKind::Transient || lacks_login || Complaint::RegistryUnusable.is_in(&error.message) {
+        return RuntimeError { message: LocalCause::Registry.mark(&error.message), ..error };
     }
-    pull_platform(runtime, spec, platform(spec)?, answer).await
+    error
 }
 
 async fn pull_platform(
@@ -318,14 +332,23 @@ pub(crate) fn tag(image: &str) -> String {
     if has_tag(name) { name.to_owned() } else { format!("{name}:latest") }
 }
 
-/// Whether this machine stands in for a Fargate host of the other architecture. It then prefers the image's build for itself.
-pub(super) fn is_for_other_architecture(spec: &ContainerSpec) -> Result<bool, RuntimeError> {
+/// The platform to ask a registry for, where `None` is the engine's own, and the one to try if the image lacks that.
+pub(super) fn platforms(spec: &ContainerSpec) -> Result<(Option<&'static str>, Option<&'static str>), RuntimeError> {
     let is_fargate = spec.task.assigned.launch_type() == LaunchType::Fargate;
-    Ok(is_fargate && platform(spec)?.is_some_and(|platform| platform != OWN_PLATFORM))
+    Ok(choose_platforms(platform(spec)?, is_fargate, OWN_PLATFORM))
+}
+
+fn choose_platforms<'a>(stated: Option<&'a str>, is_fargate: bool, own: &'a str) -> (Option<&'a str>, Option<&'a str>) {
+    match stated {
+        // This machine stands in for a host of the other architecture, and prefers the image's build for itself.
+        Some(stated) if is_fargate && stated != own => (Some(own), Some(stated)),
+        Some(stated) => (Some(stated), None),
+        None => (None, Some(DEFAULT_PLATFORM).filter(|default| *default != own)),
+    }
 }
 
 /// Docker's platform of `runtimePlatform`, where it is given.
-pub(super) fn platform(spec: &ContainerSpec) -> Result<Option<&'static str>, RuntimeError> {
+fn platform(spec: &ContainerSpec) -> Result<Option<&'static str>, RuntimeError> {
     let Some(wanted) = &spec.task.definition.runtime_platform else { return Ok(None) };
     if !matches!(wanted.operating_system_family(), OsFamily::Linux | OsFamily::Unspecified) {
         return Err(failed("this instance runs Linux containers only"));
@@ -342,9 +365,9 @@ pub(super) fn platform(spec: &ContainerSpec) -> Result<Option<&'static str>, Run
 /// # Errors
 /// Docker's.
 pub async fn import(docker: &Docker, repo: &str, tag: &str, tarball: Vec<u8>) -> Result<(), RuntimeError> {
-    // Podman reads the tag from the name alone.
+    // Podman 4 ignores the parameter `tag`, and Podman 5 appends it to the name, so only the name has the tag.
     let name = format!("{repo}:{tag}");
-    let options = CreateImageOptionsBuilder::default().from_src("-").repo(&name).tag(tag).build();
+    let options = CreateImageOptionsBuilder::default().from_src("-").repo(&name).build();
     let body = bollard::body_full(tarball.into());
     let mut progress = docker.create_image(Some(options), Some(body), None);
     while let Some(step) = progress.next().await {
@@ -413,6 +436,40 @@ mod tests {
             assert_eq!(patience.as_secs(), seconds, "{group} {digest:?}");
             assert_eq!(!silent.has("r.example", patience, 59_999), is_asked, "{group} {digest:?}");
             assert!(!silent.has("r.example", patience, 60_000));
+        }
+    }
+
+    #[test]
+    fn an_image_for_awss_platform_is_the_fallback_on_another_processor() {
+        let (amd, arm) = ("linux/amd64", "linux/arm64");
+        for (stated, is_fargate, own, expected) in [
+            (None, true, arm, (None, Some(amd))),
+            (None, false, arm, (None, Some(amd))),
+            (None, true, amd, (None, None)),
+            (Some(amd), true, arm, (Some(arm), Some(amd))),
+            (Some(amd), false, arm, (Some(amd), None)),
+            (Some(arm), true, arm, (Some(arm), None)),
+        ] {
+            assert_eq!(super::choose_platforms(stated, is_fargate, own), expected, "{stated:?} {is_fargate} {own}");
+        }
+    }
+
+    #[test]
+    fn a_pull_without_the_registrys_verdict_says_nothing_about_the_image() {
+        let ecr = "111122223333.dkr.ecr.eu-west-1.amazonaws.com/web";
+        for (image, message, is_marked) in [
+            ("web", "dial tcp: lookup r.example: no such host", true),
+            ("web", "toomanyrequests: You have reached your pull rate limit", true),
+            ("web", "received unexpected HTTP status: 503 Service Unavailable", true),
+            (ecr, "no basic auth credentials", true),
+            (ecr, "manifest unknown", false),
+            ("r.example/web", "no basic auth credentials", false),
+        ] {
+            let container = ContainerDefinition { image: Some(image.into()), ..Default::default() };
+            let definition = TaskDefinition { container_definitions: vec![container], ..Default::default() };
+            let spec = Arc::new(TaskSpec::new(AssignedTask::default(), Arc::new(definition))).container(0);
+            let error = super::blame(classify(super::failed(message)), &spec);
+            assert_eq!(super::LocalCause::of(&error.message).is_some(), is_marked, "{image}: {message}");
         }
     }
 

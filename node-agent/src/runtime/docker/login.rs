@@ -18,7 +18,7 @@ use serde::Deserialize;
 use tokio::io::AsyncWriteExt as _;
 use tokio::process::Command;
 
-use super::DockerRuntime;
+use super::{DockerRuntime, login_relay};
 
 /// A program must answer within this.
 const ANSWER_MAX: Duration = Duration::from_secs(60);
@@ -116,10 +116,10 @@ struct Stored {
 /// The login that is stored for an image's registry, as the program `docker` finds it; `None` where there is none, and where it can't
 /// be had, which the log tells: the registry may let everybody in.
 pub async fn stored(file: &Path, image: &str) -> Option<DockerCredentials> {
-    let found = match read(file) {
-        Ok(Some(config)) => config.login(image).await,
-        Ok(None) => Ok(None),
-        Err(why) => Err(why),
+    let found = if is_relay(file) {
+        login_relay::ask(file, image).await.map_err(|error| error.to_string())
+    } else {
+        from_settings(file, image).await
     };
     found.unwrap_or_else(|why| {
         tracing::warn!(image, file = %file.display(), why, "the image is pulled without a login");
@@ -127,11 +127,21 @@ pub async fn stored(file: &Path, image: &str) -> Option<DockerCredentials> {
     })
 }
 
+fn is_relay(file: &Path) -> bool {
+    file == Path::new(login_relay::SOCKET)
+}
+
+async fn from_settings(file: &Path, image: &str) -> Result<Option<DockerCredentials>, String> {
+    let Some(config) = read(file)? else { return Ok(None) };
+    config.login(image).await
+}
+
 /// The stored login for a container's image, unless a project of `drydock dev` withholds it.
 pub(super) async fn of_machine(runtime: &DockerRuntime, spec: &ContainerSpec) -> Option<DockerCredentials> {
     let file = runtime.settings.logins.as_ref().filter(|_| !spec.task.assigned.withholds_registry_logins)?;
     let login = stored(file, &spec.image()).await?;
-    announce(runtime, spec, file.display().to_string());
+    let source = if is_relay(file) { "Docker's config.json".to_owned() } else { file.display().to_string() };
+    announce(runtime, spec, source);
     Some(login)
 }
 

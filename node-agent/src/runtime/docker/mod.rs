@@ -16,8 +16,6 @@
 //!   what this runtime sees of them.
 //! - Images in ECR are pulled with a login that the task's execution role gets (`ecr.rs`); Docker's own log driver `awslogs`
 //!   writes as that role.
-//! - What can't be done here (secrets, S3 environment files, FSx, registry credentials, Windows) fails
-//!   with ECS's error and is not advertised as a capability.
 //! - `awslogs` writes to Docker's json-file, from which the agent takes it (`crate::logs`); `awsfirelens` to the task's log
 //!   router (`firelens.rs`).
 
@@ -51,8 +49,10 @@ mod gpu;
 mod image;
 mod lanes;
 mod linux;
+pub mod location;
 mod log_driver;
 mod login;
+pub mod login_relay;
 mod logs;
 mod memory;
 mod named;
@@ -108,7 +108,7 @@ use tokio::sync::mpsc;
 pub use vpc::{LABEL_VPC_CIDR, free_range};
 
 use self::complaints::Complaint;
-pub(crate) use self::failures::{error, failed, gone_is_fine, initialization};
+pub(crate) use self::failures::{error, failed, gone_is_fine, initialization, machine_fault, of_machine};
 use self::gate::Gate;
 use crate::clock::Clock;
 use crate::config::{CredentialsConfig, DockerConfig};

@@ -18,7 +18,7 @@ use drydock_proto::ecs::{ContainerDefinition, IpcMode, NetworkMode, PidMode};
 use super::complaints::Complaint;
 use super::{
     DockerRuntime, LABEL_CONTAINER, LABEL_INSTANCE, LABEL_TASK, LOST, Made, PAUSE, connection, create, error, failed,
-    gate, gone_is_fine, pause, public, vpc,
+    gate, gone_is_fine, of_machine, pause, public, vpc,
 };
 
 /// Docker's own network, for a task whose controllers gave it no address.
@@ -27,6 +27,14 @@ const DEFAULT_NETWORK: &str = "bridge";
 /// Creates and starts a task's pause container, or finds it; says what address it has. Returns once nothing gets in that the
 /// task's security groups don't let in.
 pub(crate) async fn provide(runtime: &DockerRuntime, task: &Arc<TaskSpec>) -> Result<ProvidedNetwork, RuntimeError> {
+    // Only a few settings of a task definition reach the pause container, so all other failures are the machine's.
+    let blame = |error: RuntimeError| {
+        if Complaint::BadNetworkSetting.is_in(&error.message) { error } else { of_machine(error) }
+    };
+    Box::pin(set_up(runtime, task)).await.map_err(blame)
+}
+
+async fn set_up(runtime: &DockerRuntime, task: &Arc<TaskSpec>) -> Result<ProvidedNetwork, RuntimeError> {
     let image = pause::ensure(&runtime.docker).await?;
     let address = given_address(task);
     let network = match &address {

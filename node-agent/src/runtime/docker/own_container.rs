@@ -12,7 +12,8 @@ use super::connection;
 #[derive(Debug)]
 pub struct OwnContainer {
     pub(crate) id: String,
-    pub(crate) has_host_network: bool,
+    /// The network mode, if it names a namespace that other containers can name too.
+    network: Option<String>,
     image: Option<String>,
     mounts: Vec<Mounted>,
 }
@@ -51,8 +52,18 @@ impl OwnContainer {
                 .push(Mounted { inside, outside: source.map(|source| Path::new(&source).join(subpath.unwrap_or(""))) });
         }
         mounts.extend(host.tmpfs.iter().flatten().map(|(path, _)| Mounted { inside: path.into(), outside: None }));
-        let has_host_network = host.network_mode.as_deref() == Some("host");
-        Self { id: id.to_owned(), has_host_network, image: seen.image, mounts }
+        let network = host.network_mode.filter(|mode| mode == "host" || mode.starts_with("ns:"));
+        Self { id: id.to_owned(), network, image: seen.image, mounts }
+    }
+
+    /// The network mode by which another container shares this one's network.
+    pub(crate) fn network_mode(&self) -> String {
+        self.network.clone().unwrap_or_else(|| format!("container:{}", self.id))
+    }
+
+    /// Whether it has joined the namespace of rootless Podman's bridges, where published ports aren't open.
+    pub(crate) fn is_among_bridges(&self) -> bool {
+        self.network.as_ref().is_some_and(|mode| mode != "host")
     }
 
     /// The engine's path for one of this container's absolute paths. `None` if the path is in no volume or bind mount.

@@ -128,9 +128,9 @@ async fn ask(
     spec: &ContainerSpec,
     image: &str,
 ) -> Result<Result<(Store, FindImageResponse), Status>, RuntimeError> {
-    let own = architecture();
-    let architecture = image::platform(spec)?.and_then(|platform| platform.strip_prefix("linux/")).unwrap_or(own);
-    let prefers_own = image::is_for_other_architecture(spec)?;
+    let architecture_of = |platform: &'static str| platform.trim_start_matches("linux/");
+    let (preferred, fallback) = image::platforms(spec)?;
+    let (preferred, fallback) = (preferred.map_or(architecture(), architecture_of), fallback.map(architecture_of));
     let is_likely = EcrName::parse(image).is_some() || host(image).is_some_and(|host| host.contains(':'));
     let until = Instant::now() + LEADER_MAX;
     loop {
@@ -138,14 +138,13 @@ async fn ask(
         let Some(controller) = controller else { return Ok(Err(Status::unavailable("there was no session yet"))) };
         let asked = async {
             let store = Store::at(&controller).await?;
-            if prefers_own {
-                match store.image(image, own).await {
-                    // The index has no build for this machine.
-                    Err(status) if status.code() == Code::FailedPrecondition => {}
-                    found => return Ok((store, found?)),
+            let found = match (store.image(image, preferred).await, fallback) {
+                // The index has no build for this machine.
+                (Err(status), Some(fallback)) if status.code() == Code::FailedPrecondition => {
+                    store.image(image, fallback).await?
                 }
-            }
-            let found = store.image(image, architecture).await?;
+                (found, _) => found?,
+            };
             Ok::<_, Status>((store, found))
         };
         match asked.await {

@@ -6,7 +6,7 @@ use drydock_model::lambda::Launch;
 use drydock_model::published::{AWS_HOST, TASK_ENDPOINT};
 use drydock_proto::ecs::NetworkMode;
 
-use super::{DockerRuntime, initialization};
+use super::{DockerRuntime, machine_fault};
 
 /// The port of a network namespace's loopback address that leads to the AWS port, unless the task listens there.
 pub(crate) const LABEL_AWS_PORT: &str = "drydock.aws-port";
@@ -77,7 +77,7 @@ pub(super) fn offer_https(
         let copy = folder.join("s3-root.pem");
         if std::fs::read(&copy).ok() != std::fs::read(root).ok() {
             std::fs::copy(root, &copy)
-                .map_err(|error| initialization(format!("can't copy {}: {error}", root.display())))?;
+                .map_err(|error| machine_fault(format!("can't copy {}: {error}", root.display())))?;
         }
         binds.push(format!("{}:{ROOT_CERTIFICATE}:ro", copy.display()));
         variables.extend(ROOT_VARIABLES.map(|name| format!("{name}={ROOT_CERTIFICATE}")));

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use bollard::Docker;
 
-use crate::runtime::docker::{connect, context};
+use crate::runtime::docker::{connect, context, login_relay};
 
 /// An engine, where one is reachable: the one that the `docker` command would use.
 pub async fn engine() -> Result<Docker, String> {
@@ -13,6 +13,9 @@ pub async fn engine() -> Result<Docker, String> {
 
 /// Where `docker login` stores the logins of whoever started this program.
 pub fn logins() -> Option<PathBuf> {
+    if std::env::var_os(login_relay::VARIABLE).is_some() {
+        return Some(login_relay::SOCKET.into());
+    }
     Some(context::settings_folder()?.join("config.json"))
 }
 

@@ -34,7 +34,7 @@ while wget -S -O /tmp/event "$api$path/next" 2>/tmp/head; do
 done"#;
 
 impl Laptop {
-    /// A laptop with an image like that of `cli/package/Dockerfile`. The program is mounted, because importing it takes long.
+    /// A laptop with an image like that of the `Dockerfile`. The program is mounted, because importing it takes long.
     pub(super) async fn with_image() -> Result<Self> {
         let laptop = Self::start().await?;
         laptop.run(&format!("mkdir -p {DATA} /srv/outside && mount --bind /srv/outside {DATA}"))?;

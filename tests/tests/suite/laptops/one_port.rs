@@ -107,6 +107,30 @@ async fn the_dashboard_shows_the_shops_failed_build_and_an_orders_trace() -> Res
     run_with_terraform("shop_day.py dashboard", Reach::Laptop).await
 }
 
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs boto3, dockerd, pytest"]
+async fn the_doctor_passes_a_healthy_machine_and_leaves_nothing() -> Result<()> {
+    run_natively("machine.py healthy").await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full; needs boto3, dockerd, pytest"]
+async fn the_doctor_blames_a_firewall_between_the_load_balancer_and_its_task() -> Result<()> {
+    run_natively("machine.py firewall").await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full; needs boto3, dockerd, pytest"]
+async fn a_cluster_in_the_image_pulls_with_a_login_from_the_users_keychain() -> Result<()> {
+    run_natively("machine.py logins").await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full; needs boto3, dockerd, pytest"]
+async fn dev_chooses_the_image_if_the_engine_has_another_network() -> Result<()> {
+    run_natively("machine.py other_network").await
+}
+
 async fn run_with_terraform(script: &str, reach: Reach) -> Result<()> {
     let python = python("boto3")?;
     let image = engines::image()?;

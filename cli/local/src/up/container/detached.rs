@@ -13,6 +13,7 @@ use tokio::process::Command;
 
 use super::front::LABEL_INNER;
 use super::launcher::{self, LABEL_IMAGE, LABEL_VOLUME};
+use super::logins;
 use crate::up::Arguments;
 use crate::up::console::Console;
 use crate::up::detached::{OTHER_START_MAX, Transcript};
@@ -45,6 +46,10 @@ pub(crate) struct Volume {
 impl Volume {
     pub(crate) fn of(data_dir: Option<&Path>) -> Result<Self, Failure> {
         launcher::volume_name(data_dir).map(|name| Self { name })
+    }
+
+    pub(super) const fn named(name: String) -> Self {
+        Self { name }
     }
 
     /// The ids of the containers that `up` started for this volume. `options` are those of `docker ps`.
@@ -112,8 +117,9 @@ impl Volume {
             // This fails if the container has just gone.
             drop(docker(&["wait", id]).await);
         }
-        let mounts = launcher::mounts(name);
-        let mut words = vec!["run", "--rm", "--pull=never", &mounts[0], &mounts[1], "--", &image, "down"];
+        let mounts = launcher::mounts(name).await;
+        let mut words = vec!["run", "--rm", "--pull=never"];
+        words.extend(mounts.iter().map(String::as_str).chain(["--", &image, "down"]));
         words.extend(removes_data.then_some("--volumes"));
         if let Err(failure) = docker(&words).await {
             console.line(&format!("note: containers of a killed run may be left: {failure}"));
@@ -138,16 +144,19 @@ pub(in crate::up) async fn start(
     let volume = Volume::of(arguments.data_dir.as_deref())?;
     if let Some(id) = volume.containers(&[]).await?.first() {
         waiting_for("the cluster's container to be healthy", await_health(id)).await?;
+        // The earlier supplier may have ended with the user's session. If it hasn't, this one ends at once.
+        logins::start_supplier(&volume.name)?;
         transcript.already_running(arguments);
         return Ok(());
     }
     volume.remove_stopped_containers().await?;
-    let mut command = launcher::command(image, arguments, words, &DETACHED)?;
+    let mut command = launcher::command(image, arguments, words, &DETACHED).await?;
     let output = command.stderr(Stdio::inherit()).output().map_err(Failure::system("can't run `docker run`"))?;
     if !output.status.success() {
         volume.remove_stopped_containers().await?;
         return Err(Failure::Other("Docker couldn't start the cluster's container".to_owned()));
     }
+    logins::start_supplier(&volume.name)?;
     let id = format!("{:.12}", String::from_utf8_lossy(&output.stdout));
     transcript.print(&format!("starting the cluster in the background; `docker logs {id}` shows its log"));
     let (_follower, mut lines) = follow_log(&id).map_err(Failure::system("can't run `docker logs`"))?;

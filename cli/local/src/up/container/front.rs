@@ -18,6 +18,7 @@ use drydock_client::output;
 use drydock_client::output::reminder::Reminder;
 use drydock_client::runtime::stop_signal;
 use drydock_node_agent::leftovers::{self, INNER_VARIABLE};
+use drydock_node_agent::runtime::docker::location::Engine;
 use drydock_node_agent::runtime::docker::own_container::OwnContainer;
 use futures_util::StreamExt as _;
 use futures_util::future::join_all;
@@ -181,6 +182,27 @@ impl Front {
         }
     }
 
+    /// The network from which the engine's bridges can be reached.
+    async fn inner_network(&self) -> Result<String, Failure> {
+        let engine = Engine::inspect(&self.docker).await.map_err(refusal)?;
+        if !(engine.is_podman && engine.is_rootless) {
+            return Ok("host".to_owned());
+        }
+        // Here the host's network is the machine's own, and the bridges are in a namespace that exists while this container uses one.
+        // The API doesn't name it, but Podman 5 keeps it in the folder that has DRIVER-containers/ID/userdata/hostname.
+        let run_root = self.details.hostname_path.as_deref().and_then(|path| Path::new(path).ancestors().nth(4));
+        let version = self.docker.info().await.map_err(refusal)?.server_version.unwrap_or_default();
+        let major = version.split('.').next().and_then(|major| major.parse::<u32>().ok());
+        let is_on_bridge =
+            self.details.host_config.as_ref().and_then(|host| host.network_mode.as_deref()) == Some("bridge");
+        match run_root.filter(|_| is_on_bridge && major.is_some_and(|major| major >= 5)) {
+            Some(run_root) => Ok(format!("ns:{}/networks/rootless-netns/rootless-netns", run_root.display())),
+            None => Err(Failure::Other(
+                "rootless Podman needs version 5, and this container needs --network bridge".to_owned(),
+            )),
+        }
+    }
+
     async fn create(&self, outside: &Outside, folder: &Path, console: &Console) -> Result<String, Failure> {
         let resolver = names::serve(&self.details).await.unwrap_or_else(|error| {
             console.line(&format!("note: the cluster can't resolve the names of other containers: {error}"));
@@ -188,7 +210,7 @@ impl Front {
         });
         let own_host = self.details.host_config.clone().unwrap_or_default();
         let host = HostConfig {
-            network_mode: Some("host".to_owned()),
+            network_mode: Some(self.inner_network().await?),
             auto_remove: Some(true),
             dns: resolver.map(|address| vec![address]).or(own_host.dns),
             extra_hosts: Some(names::extra_hosts().map_err(Failure::system("can't read /etc/hosts"))?),

@@ -5,15 +5,15 @@ use std::ffi::OsString;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::os::unix::process::CommandExt as _;
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::Command;
 
 use drydock_client::failure::Failure;
 use drydock_client::local_cluster::AWS_PORT_DEFAULT;
+use drydock_node_agent::runtime::docker::login_relay;
 
+use super::{images, logins, socket};
 use crate::up::Arguments;
 
-/// The image that `cli/package/make` builds from this source.
-pub(in crate::up) const DEFAULT_IMAGE: &str = concat!("drydock:", env!("CARGO_PKG_VERSION"));
 /// The options that describe this machine, and mean nothing in the container.
 const OWN_OPTIONS: [&str; 5] = ["--image", "--data-dir", "--aws-port", "--api-port", "--listen"];
 /// Marks the containers that `drydock down` stops, with the name of their volume.
@@ -21,40 +21,42 @@ pub(super) const LABEL_VOLUME: &str = "drydock.up.volume";
 /// Marks the volumes that `drydock down` may remove, with the image that can clean up after their cluster.
 pub(super) const LABEL_IMAGE: &str = "drydock.up.image";
 
-fn missing() -> impl FnOnce(std::io::Error) -> Failure {
+pub(super) fn missing() -> impl FnOnce(std::io::Error) -> Failure {
     Failure::system("the cluster runs in a container here, but the `docker` command can't be started")
 }
 
 /// Returns only if Docker can't be started.
-pub(in crate::up) fn run(image: &str, arguments: &Arguments, words: &[OsString]) -> Result<(), Failure> {
-    Err(missing()(command(image, arguments, words, &["--rm"])?.exec()))
+pub(in crate::up) async fn run(image: &str, arguments: &Arguments, words: &[OsString]) -> Result<(), Failure> {
+    let mut command = command(image, arguments, words, &["--rm"]).await?;
+    if !arguments.clean {
+        logins::start_supplier(&volume_name(arguments.data_dir.as_deref())?)?;
+    }
+    Err(missing()(command.exec()))
 }
 
 /// The options of `docker run` that give a container the engine and the cluster's data.
-pub(super) fn mounts(volume: &str) -> [String; 2] {
-    ["--volume=/var/run/docker.sock:/var/run/docker.sock".to_owned(), format!("--volume={volume}:/var/lib/drydock")]
+pub(super) async fn mounts(volume: &str) -> [String; 3] {
+    [
+        format!("--volume={}:{}", socket::find().await, socket::USUAL),
+        format!("--volume={volume}:/var/lib/drydock"),
+        // SELinux keeps confined containers from the engine's socket.
+        "--security-opt=label=disable".to_owned(),
+    ]
 }
 
 /// Creates the volume, and returns `docker run` with further `options`. `words` are the command line that `arguments` were read from.
-pub(super) fn command(
+pub(super) async fn command(
     image: &str,
     arguments: &Arguments,
     words: &[OsString],
     options: &[&str],
 ) -> Result<Command, Failure> {
-    // A name without a registry would be pulled from Docker Hub, where anybody may have it.
-    if image == DEFAULT_IMAGE {
-        let inspection = Command::new("docker").args(["image", "inspect", image]).stdout(Stdio::null()).status();
-        if !inspection.map_err(missing())?.success() {
-            return Err(Failure::Other(format!(
-                "start Docker and load {image} with `docker load`, or name another image with --image"
-            )));
-        }
-    }
+    let image = &images::resolve(image)?;
     let mut command = Command::new("docker");
     let volume = volume_name(arguments.data_dir.as_deref())?;
     command.args(["run", "--stop-timeout", "40", "--label", &format!("{LABEL_VOLUME}={volume}")]);
-    command.args(options).args(mounts(&volume));
+    command.args(options).args(mounts(&volume).await);
+    command.args(["--env", &format!("{}=1", login_relay::VARIABLE)]);
     if !arguments.clean {
         let address = arguments.listen.unwrap_or(Ipv4Addr::LOCALHOST.into());
         let port = arguments.aws_port.or(arguments.api_port.filter(|port| *port == 0)).unwrap_or(AWS_PORT_DEFAULT);

@@ -7,9 +7,12 @@
 pub(crate) mod detached;
 pub(super) mod front;
 pub mod health;
+pub mod images;
 pub(super) mod launcher;
+pub mod logins;
 mod names;
 mod relay;
+mod socket;
 
 use std::net::{IpAddr, Ipv4Addr};
 use std::path::Path;

@@ -20,7 +20,7 @@ use ledger::Ledger;
 pub use mover::run;
 
 use super::own_container::OwnContainer;
-use super::{DockerRuntime, LABEL_TASK, connection, error, initialization};
+use super::{DockerRuntime, LABEL_TASK, connection, error, machine_fault};
 
 /// Where the mover's container has the folder of the engine's machine.
 const OUTSIDE: &str = "/drydock-outside";
@@ -99,7 +99,7 @@ pub(super) async fn settle(runtime: &DockerRuntime, sources: &[PathBuf]) -> Resu
 
 fn not_adopted(root: &Path, cause: &io::Error) -> RuntimeError {
     let root = root.display();
-    initialization(format!("the files in {root} on Docker's machine can't be moved into the agent's volume: {cause}"))
+    machine_fault(format!("the files in {root} on Docker's machine can't be moved into the agent's volume: {cause}"))
 }
 
 /// The paths that containers mount. A container that has exited counts while its task lives, because it may be restarted.
