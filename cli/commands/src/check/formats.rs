@@ -1,6 +1,6 @@
 //! The report of a check as text, JSON, JUnit XML, SARIF and Markdown.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use drydock_client::failure::Failure;
@@ -59,19 +59,55 @@ pub(super) struct Style<'a> {
     pub(super) fallback_file: Option<&'a Path>,
 }
 
+/// A further copy of the report, so that one run can serve a log, a summary and a code scanner.
+#[derive(Debug, Clone)]
+pub(super) struct ReportFile {
+    format: ReportFormat,
+    path: PathBuf,
+}
+
+impl ReportFile {
+    pub(super) fn parse(text: &str) -> Result<Self, String> {
+        let parts = text.split_once('=').filter(|(_, path)| !path.is_empty());
+        let (format, path) = parts.ok_or("write FORMAT=FILE, such as sarif=drydock.sarif")?;
+        let format = clap::ValueEnum::from_str(format, false);
+        Ok(Self {
+            format: format.map_err(|_| "the formats are text, json, junit, sarif and markdown")?,
+            path: path.into(),
+        })
+    }
+
+    pub(super) fn write(&self, summary: Summary<'_>, style: Style<'_>, screen: &Screen) -> Result<(), Failure> {
+        let report = render(summary, self.format, style, screen.room() == Room::Wide, |lines| lines.join("\n") + "\n")?;
+        std::fs::write(&self.path, report).map_err(Failure::system(format!("can't write {}", self.path.display())))
+    }
+}
+
 pub(super) fn show(summary: Summary<'_>, style: Style<'_>, screen: &Screen) -> Result<(), Failure> {
+    if style.format.is_none() && screen.format != Format::Table {
+        return screen.document(summary.response);
+    }
+    let format = style.format.unwrap_or(ReportFormat::Text);
+    print(&render(summary, format, style, screen.room() == Room::Wide, |lines| painted(lines, screen))?)
+}
+
+fn render(
+    summary: Summary<'_>,
+    format: ReportFormat,
+    style: Style<'_>,
+    is_wide: bool,
+    lay_out: impl FnOnce(&[String]) -> String,
+) -> Result<String, Failure> {
     let response = summary.response;
-    let is_wide = screen.room() == Room::Wide;
     let shown = (style.is_of_files && !is_wide).then(|| about_aws(response));
     let for_people = Summary { response: shown.as_ref().unwrap_or(response), ..summary };
-    match style.format {
-        None if screen.format != Format::Table => screen.document(response),
-        None | Some(ReportFormat::Text) => print(&painted(&text(for_people, is_wide), screen)),
-        Some(ReportFormat::Markdown) => print(&markdown::comment(for_people)),
-        Some(ReportFormat::Json) => print(&document(response, Format::Json)?),
-        Some(ReportFormat::Junit) => print(&junit(summary)),
-        Some(ReportFormat::Sarif) => {
-            print(&document(&sarif::document(summary, &sarif::fallback_file(style.fallback_file)), Format::Json)?)
+    match format {
+        ReportFormat::Text => Ok(lay_out(&text(for_people, is_wide))),
+        ReportFormat::Markdown => Ok(markdown::comment(for_people)),
+        ReportFormat::Json => document(response, Format::Json),
+        ReportFormat::Junit => Ok(junit(summary)),
+        ReportFormat::Sarif => {
+            document(&sarif::document(summary, &sarif::fallback_file(style.fallback_file)), Format::Json)
         }
     }
 }

@@ -36,7 +36,7 @@ use drydock_proto::control::{
 use drydock_words::findings::{counts, is_failure};
 use drydock_words::short::times;
 pub use formats::painted;
-use formats::{ReportFormat, Style};
+use formats::{ReportFile, ReportFormat, Style};
 use offline::Templates;
 pub use offline::{Version, check_stack_name, examine_change, examine_templates, note_matched_files};
 pub(crate) use offline::{now, stack_of};
@@ -72,6 +72,9 @@ pub struct Arguments {
     /// The format of the report [default: text, or the format of --output].
     #[arg(long, value_enum)]
     format: Option<ReportFormat>,
+    /// Also writes the report to a file, such as sarif=drydock.sarif. Can be repeated.
+    #[arg(long, value_name = "FORMAT=FILE", value_parser = ReportFile::parse)]
+    report: Vec<ReportFile>,
     /// Checks the update from an earlier version too: a git revision, or a file or folder in place of the last path. Findings that the
     /// earlier version already has don't fail the check.
     #[arg(long, value_name = "REF", conflicts_with_all = ["service", "task"])]
@@ -335,6 +338,7 @@ pub fn report(
     let summary = Summary { response: &response, demand: arguments.demand() };
     let is_of_files = arguments.templates.is_given() || !arguments.paths.is_empty();
     let style = Style { format: arguments.format, is_of_files, fallback_file };
+    arguments.report.iter().try_for_each(|file| file.write(summary, style, screen))?;
     let printed = formats::show(summary, style, screen);
     let fails = summary.fails(&arguments.consequences());
     if !fails && response.findings.iter().any(is_failure) {
