@@ -10,15 +10,34 @@ first_command() {
     HOME=$scratch/home timeout 600 "$program" "${words[@]}" --once --data-dir "$scratch/data"
 }
 
+# The optimized packages. Cargo builds the program only for the first part that needs it.
+make_packages() {
+    [ ! -e "$scratch/packages" ] || return 0
+    .ci/with-engine true || { echo "The packages need root and Docker." && return 1; }
+    # The build downloads crates and tools, so only the image is made on a private engine.
+    cli/package/make --out "$scratch/packages" archive debian wheels
+    .ci/with-engine cli/package/make --out "$scratch/packages" image
+}
+
 packages() {
-    # Without these, the scripts would leave a package out and still succeed.
-    { [ "$(id -u)" = 0 ] && [ -S /var/run/docker.sock ] && docker info >/dev/null; } ||
-        { echo "The packages need root and Docker." && return 1; }
     install_debian_root
-    cli/package/make --program "$program" --quick --out "$scratch/packages" --tag "drydock:ci-$$"
-    cli/package/check "$scratch/packages" "$PWD/$debian_root"
-    docker image rm "drydock:ci-$$"
-    rm -r "$scratch/packages"
+    install_hook_tools
+    make_packages
+    .ci/with-engine cli/package/check "$scratch/packages" "$PWD/$debian_root"
+    DRYDOCK_TEST_PACKAGES=$scratch/packages DRYDOCK_TEST_WHEELS=$PWD/$hook_tools/wheels \
+        .ci/with-engine "$hook_tools/bin/pytest" --quiet -p no:cacheprovider tests/packages
+}
+
+guest() {
+    install_guest
+    make_packages
+    tests/guest/run "$guest_disk" "$scratch/packages"
+}
+
+from_source() {
+    install_builder_root
+    tests/packages/from-source cargo "$checkout"
+    PATH=$PATH:$PWD/target/cargo-about/bin .ci/with-engine tests/packages/from-source image "$builder_root"
 }
 
 plugin() {

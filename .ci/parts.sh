@@ -1,7 +1,7 @@
 # Sourced by .ci/run: the parts of the full run. selection.py assigns each test to one of them.
 # shellcheck shell=bash disable=SC2154
 
-all_parts=(lints macos packages quick simulation processes clients docker machines data releases terraform stacks opentofu
+all_parts=(lints macos packages guest source quick simulation processes clients docker machines data releases terraform stacks opentofu
     cdk manual sdk current-engine current-machines current-data)
 
 is_part() { [[ $1 != *" "* && " ${all_parts[*]} " == *" $1 "* ]]; }
@@ -16,6 +16,8 @@ run_part() {
         packages
         plugin
         ;;
+    guest) guest ;;
+    source) from_source ;;
     sdk) cargo test --workspace --all-features --locked --test sdk -- --include-ignored 2>&1 | record_tests ;;
     *)
         build_tests

@@ -33,8 +33,15 @@ prometheus=target/prometheus
 session_plugin=target/session-plugin
 # A current Docker Compose.
 compose=target/compose
-# The Debian package is installed here. It has this machine's release, whose glibc the program was linked with.
+# The Debian package and the wheels are installed here.
 debian_root=target/debian-root
+# The same with a C compiler, from which the image is built.
+builder_root=target/builder-root
+# pre-commit, and the wheel that it needs to install a hook.
+hook_tools=target/hook-tools
+hook_packages=(pre-commit==4.7.0 pytest==9.2.0)
+# The disk and the kernel of a guest that has cgroup v2, Docker and Podman.
+guest_disk=target/guest
 # The image with the engines of databases and caches, and the folder in which it is saved.
 engines=target/engines
 engines_image=drydock-engines:test
@@ -131,12 +138,40 @@ install_sam() {
 }
 
 install_debian_root() {
-    [ ! -e "$debian_root.complete" ] || return 0
+    [ ! -d "$debian_root/wheels" ] || [ ! -e "$debian_root.complete" ] || return 0
     need_package debootstrap debootstrap
     rm -rf --one-file-system "$debian_root"
-    # Its mounts end with the namespace.
-    unshare --mount debootstrap --variant=minbase "$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)" "$PWD/$debian_root"
+    cli/package/clean-root "$PWD/$debian_root"
     touch "$debian_root.complete"
+}
+
+install_builder_root() {
+    [ -x target/cargo-about/bin/cargo-about ] || make_packages
+    [ ! -e "$builder_root.complete" ] || return 0
+    need_package debootstrap debootstrap
+    rm -rf --one-file-system "$builder_root"
+    # Its mounts end with the namespace.
+    unshare --mount debootstrap --variant=minbase --include=ca-certificates,gcc,libc6-dev,python3 \
+        "$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)" "$PWD/$builder_root" >/dev/null
+    touch "$builder_root.complete"
+}
+
+install_hook_tools() {
+    ! is_installed "$hook_tools" "${hook_packages[@]}" || return 0
+    python3 -m venv --clear "$hook_tools"
+    "$hook_tools/bin/pip" install --quiet "${hook_packages[@]}"
+    "$hook_tools/bin/pip" download --quiet --dest "$hook_tools/wheels" setuptools wheel
+    echo "${hook_packages[*]}" >"$hook_tools/complete"
+}
+
+install_guest() {
+    local digest
+    need_package qemu-system-x86_64 qemu-system-x86 --no-install-recommends
+    digest=$(sha256sum tests/guest/make-disk)
+    ! is_installed "$guest_disk" "$digest" || return 0
+    need_package mmdebstrap mmdebstrap --no-install-recommends
+    tests/guest/make-disk "$guest_disk"
+    echo "$digest" >"$guest_disk/complete"
 }
 
 engines_digest() { tree_files | grep -E '^tests/engines/|^examples/shop/app/shop.py$' | digest; }

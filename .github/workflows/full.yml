@@ -14,6 +14,8 @@ jobs:
           - lints
           - macos
           - packages
+          - guest
+          - source
           - quick
           - simulation
           - processes

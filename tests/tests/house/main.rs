@@ -8,6 +8,7 @@ mod documents;
 mod features;
 mod labels;
 mod recorded;
+mod release;
 mod released;
 mod request_path;
 mod rules;

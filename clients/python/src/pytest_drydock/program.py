@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import importlib.util
 import os
 import re
 import shutil
@@ -39,10 +40,17 @@ class ProgramError(Exception):
     """The program is missing, too old, or doesn't start a cluster."""
 
 
+def bundled() -> str | None:
+    """Return the program of the package drydock-ecs, on which a released plugin depends."""
+    if importlib.util.find_spec("drydock_ecs") is None:
+        return None
+    return str(importlib.import_module("drydock_ecs").program())
+
+
 def find() -> str:
-    """Return the path of the program: that of DRYDOCK_BIN, or else the `drydock` on PATH."""
+    """Return the path of the program: that of DRYDOCK_BIN, the one that came with the plugin, or the one on PATH."""
     named = os.environ.get("DRYDOCK_BIN")
-    found = shutil.which(named or "drydock")
+    found = shutil.which(named or bundled() or "drydock")
     if found is None and named:
         raise ProgramError(f"DRYDOCK_BIN is {named}, but there is no such program")
     if found is None:
