@@ -6,6 +6,9 @@ inputs:
   paths:
     description: The project's folder, or its files, one on each line. With none, the action only installs the program.
     default: .
+  working-directory:
+    description: The checkout, if it isn't at the root of the workspace. The paths start there.
+    default: .
   against:
     description: The branch, tag or commit that is deployed now. By default it is a pull request's base, and `none` checks no change.
     default: ""
@@ -42,6 +45,7 @@ runs:
       run: '"$GITHUB_ACTION_PATH/cli/package/action/install"'
     - name: Check the stack
       id: check
+      working-directory: ${{ inputs.working-directory }}
       shell: bash
       env:
         PATHS: ${{ inputs.paths }}

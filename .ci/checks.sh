@@ -22,6 +22,7 @@ make_packages() {
 packages() {
     install_debian_root
     install_hook_tools
+    cli/package/glibc-source "$scratch/glibc"
     make_packages
     .ci/with-engine cli/package/check "$scratch/packages" "$PWD/$debian_root"
     DRYDOCK_TEST_PACKAGES=$scratch/packages DRYDOCK_TEST_WHEELS=$PWD/$hook_tools/wheels \

@@ -43,7 +43,8 @@ jobs:
       - run: rustup toolchain install
       # The archive has the source of only the newest glibc.
       - run: sudo apt-get update && sudo apt-get install --yes debootstrap libc6-dev
-      - run: cli/package/make archive debian image wheels glibc-source
+      - run: cli/package/glibc-source target/packages
+      - run: cli/package/make archive debian image wheels
       - name: Try the packages in a clean Debian
         run: |
           sudo cli/package/clean-root "$RUNNER_TEMP/debian"
@@ -68,11 +69,12 @@ jobs:
         with:
           persist-credentials: false
       - run: rustup toolchain install
-      - name: Install GNU's tools
+      # GNU's tools are on the path of this step alone, because the action's users don't have them.
+      - name: Make the packages
         run: |
           brew install bash coreutils gnu-sed gnu-tar
-          for formula in coreutils gnu-sed gnu-tar; do echo "$(brew --prefix "$formula")/libexec/gnubin" >>"$GITHUB_PATH"; done
-      - run: cli/package/make archive wheels
+          for formula in coreutils gnu-sed gnu-tar; do PATH=$(brew --prefix "$formula")/libexec/gnubin:$PATH; done
+          cli/package/make archive wheels
       # These runners have no container engine.
       - name: Try the wheel
         run: |
@@ -139,14 +141,20 @@ jobs:
 
   pypi:
     needs: publish
+    # PyPI lets an environment create only one project. The plugin goes second, because it depends on the program.
+    strategy:
+      max-parallel: 1
+      matrix:
+        project: [drydock_ecs, pytest_drydock]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
-    environment: pypi
+    environment: pypi-${{ matrix.project }}
     permissions:
       contents: read
       id-token: write
     steps:
-      - run: gh release download "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --pattern '*.whl' --dir dist
+      - run: gh release download "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --pattern "$PROJECT-*.whl" --dir dist
         env:
           GH_TOKEN: ${{ github.token }}
+          PROJECT: ${{ matrix.project }}
       - uses: pypa/gh-action-pypi-publish@release/v1

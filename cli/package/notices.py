@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Prints the third-party notices of the program for one target.
 
-cargo-about finds the licence of each crate. It doesn't look for the NOTICE files that Apache-2.0 asks to pass on, nor for the
-licences of the C code that some crates bundle, so this script adds those.
+cargo-about finds the licence of each crate. It doesn't look for the NOTICE files that Apache-2.0 asks to pass on, nor
+for the licences of the C code that some crates bundle, so this script adds those.
 """
 
 import json
@@ -23,9 +23,11 @@ RULE = "=" * 80
 INTRODUCTION = """\
 Third-party notices
 
-The program contains Rust's standard library (MIT or Apache-2.0, Copyright The Rust Project Developers), and the crates below.
-The source of each crate, including those under the Mozilla Public License, is published on crates.io under the name and the
-version given here. Drydock uses it unchanged. SQLite and the time zone database are in the public domain.
+The program contains Rust's standard library (MIT or Apache-2.0, Copyright The Rust Project Developers), and the
+crates below. The source of each crate, including those under the Mozilla Public License, is published on crates.io
+under the name and the version given here. Drydock uses it unchanged. SQLite and the time zone database are in the
+public domain.
+
 The file NOTICE credits the data that Drydock has from other projects.
 """
 

@@ -34,7 +34,9 @@ def home(tmp_path, monkeypatch):
     monkeypatch.setenv("HOME", str(tmp_path))
     monkeypatch.setenv("PATH", "/usr/local/bin:/usr/bin:/bin")
     monkeypatch.setenv("DOCKER_HOST", f"unix://{tmp_path}/none")
-    (tmp_path / ".gitconfig").write_text("[user]\nname = test\nemail = test@example.invalid\n[init]\ndefaultBranch = main\n")
+    (tmp_path / ".gitconfig").write_text(
+        "[user]\nname = test\nemail = test@example.invalid\n[init]\ndefaultBranch = main\n"
+    )
 
 
 def git(folder, *arguments):
@@ -98,7 +100,7 @@ class Job:
             path = ":".join([*files["GITHUB_PATH"].read_text().splitlines(), os.environ["PATH"]])
             result = subprocess.run(
                 ["bash", "--noprofile", "--norc", "-eo", "pipefail", "-c", step["run"]],
-                cwd=self.workspace,
+                cwd=self.workspace / context.get(step.get("working-directory", "").strip("${} "), "."),
                 env=os.environ | runner | files | variables | {"PATH": path},
                 stdout=subprocess.PIPE,
                 stderr=subprocess.STDOUT,
@@ -132,9 +134,12 @@ def test_a_pull_request_is_checked_against_the_commit_that_it_was_merged_into(or
     assert re.fullmatch(r"::stop-commands::(\w{32})\n.*WOULD FAIL.*\n::\1::\n", job.log, re.DOTALL)
     assert job.run(against="none") == 0, job.log
     assert job.errors() == [] and "PASSED" in job.summary.upper()
-    assert job.run(fail_on="downtime") == 0, job.log
+    assert job.run(fail_on="downtime, never-steady") == 0, job.log
     assert job.run(against=f"origin/{HOSTILE}") == 0, job.log
     assert git(job.workspace, "status", "--porcelain") == ""
+    job.workspace = job.workspace.parent
+    assert job.run(paths="workspace") == 2 and "working-directory" in job.log
+    assert job.run(working_directory="workspace") == 4, job.log
 
 
 def test_a_push_is_checked_by_itself(origin, release):
@@ -197,6 +202,8 @@ def test_no_link_of_the_packaged_manual_is_dead(tmp_path):
     with tarfile.open(archive) as files:
         files.extractall(tmp_path, filter="data")
     links = [
-        page.parent / path for page in tmp_path.rglob("*.md") for path in re.findall(r"\]\(([^)#:]+)[)#]", page.read_text())
+        page.parent / path
+        for page in tmp_path.rglob("*.md")
+        for path in re.findall(r"\]\(([^)#:]+)[)#]", page.read_text())
     ]
     assert len(links) > 500 and [link for link in links if not link.exists()] == []

@@ -46,6 +46,9 @@ impl Request<'_> {
     /// `None` if a project that has no cluster is to be destroyed.
     pub(super) async fn connect(&self) -> Result<Option<Connection>, Failure> {
         let mut connection = Box::pin(self.assign()).await?;
+        if let Some(image) = &self.arguments.image {
+            own::remember_image(&self.plan.folder, image)?;
+        }
         if let Some(connection) = connection.as_mut().filter(|_| self.arguments.like_aws) {
             Box::pin(self.make_like_aws(connection)).await?;
         }
@@ -110,15 +113,13 @@ impl Request<'_> {
                 if !shares && self.arguments.destroy {
                     return registry.write(&lock).map(|()| None);
                 }
-                let cluster = if shares { None } else { Some(Box::pin(own::reserve(self, &registry)).await?) };
+                let cluster = if shares { None } else { Some(own::reserve(&self.plan.name, &registry)?) };
                 registry.projects.push(Project::new(&self.plan.folder, &self.plan.name, cluster));
                 registry.projects.len() - 1
             }
         };
         registry.projects[index].settle(&self.plan.folder, &self.plan.name);
-        if let Some(image) = &self.arguments.image {
-            own::adopt_image(&mut registry.projects[index], image)?;
-        }
+        Box::pin(own::choose_place(self, &mut registry.projects[index])).await?;
         let project = registry.projects[index].clone();
         if self.arguments.shared && project.cluster.is_some() {
             let advice = "remove it with `drydock down --volumes` before you use --shared";
@@ -155,6 +156,7 @@ impl Request<'_> {
             Runtime::Docker => options.push("--runtime=docker".to_owned()),
             Runtime::Simulated => options.push("--runtime=simulated".to_owned()),
         }
+        options.extend(self.arguments.image.iter().map(|image| format!("--image={image}")));
         options.extend(self.arguments.like_aws.then(|| "--like-aws".to_owned()));
         Box::pin(up::detached::start(data_dir, &options, &self.screen)).await
     }

@@ -67,7 +67,7 @@ pub struct Arguments {
     #[arg(long)]
     like_aws: bool,
     /// Runs the project's own cluster in Drydock's image, as `up --image` does. The folder remembers this choice [default: only on macOS,
-    /// and if the engine has a network of its own].
+    /// or if the engine has a network of its own].
     #[arg(long, value_name = "IMAGE", num_args = 0..=1, default_missing_value = drydock_local::up::container::images::LOCAL, conflicts_with = "shared")]
     image: Option<String>,
     /// The container runtime, if a cluster has to be started.

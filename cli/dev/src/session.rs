@@ -184,7 +184,9 @@ impl Session {
             tokio::time::sleep(LOOK_PAUSE).await;
             match self.record.verify().await {
                 // Until the deployment has stored its facts, the cluster's checks take stand-ins for the stack's own resources.
-                Ok(()) if self.stack_turn.try_lock().is_err() => outside::look(self).await,
+                Ok(()) if self.stack_turn.try_lock().is_err() => {
+                    tokio::join!(warnings.look_at_machine(&self.context.client, &self.console), outside::look(self));
+                }
                 Ok(()) => {
                     tokio::join!(warnings.look(&self.context.client, &self.console), outside::look(self));
                 }

@@ -54,7 +54,7 @@ impl Cluster {
         console: &Console,
     ) -> Result<(Self, mpsc::Receiver<Notice>), Failure> {
         let docker = up::runtime(runtime, console).await?;
-        let location = up::engine::announce(docker.as_ref(), console).await?;
+        let location = up::engine::announce(docker.as_ref(), up::engine::Owner::Job, console).await?;
         let healthy_after_ms = Some(u64::try_from(healthy_after.as_millis()).unwrap_or(u64::MAX));
         let wishes = Wishes { instances: Some(INSTANCES), healthy_after_ms, ..Wishes::default() };
         let (mut cluster, notices) = Self::with(docker, location, wishes)?;

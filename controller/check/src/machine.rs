@@ -24,7 +24,7 @@ pub(crate) const MACHINE_FAULT: Rule = Rule {
 
 pub(crate) const RULES: &[&Rule] = &[&MACHINE_DIFFERS, &MACHINE_FAULT];
 
-pub(crate) const FAULT_SYMPTOM: &str = "Nothing is known to fail. The cause lies in this machine, not in the stack.";
+pub(crate) const FAULT_SYMPTOM: &str = "Unknown. The cause lies in this machine, and says nothing about the stack.";
 pub(crate) const FAULT_FIX: &str = "Run `drydock doctor` on the machine, which says what it lacks.";
 
 pub(crate) fn fault(verdict: Verdict, resource: FindingResource, cause: impl Into<String>) -> Draft {

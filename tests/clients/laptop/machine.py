@@ -6,12 +6,26 @@ import http.server
 import json
 import os
 import pathlib
+import socket
 import subprocess
 import sys
 import threading
 
 import boto3
-from harness import BUSYBOX, PORT, PROGRAM, SMALL, await_empty_engine, curl, docker, run, until
+from harness import (
+    BUSYBOX,
+    PORT,
+    PROGRAM,
+    SMALL,
+    await_empty_engine,
+    container_of,
+    curl,
+    deploy,
+    docker,
+    run,
+    until,
+    web_definition,
+)
 
 TREE = pathlib.Path(__file__).resolve().parents[3]
 STEPS = ["engine", "tools", "network", "cluster", "task", "load-balancer", "private-name"]
@@ -33,6 +47,7 @@ def make_image():
 
 
 def healthy():
+    docker("network", "create", "--subnet=10.213.0.0/20", "in-the-way")
     code, steps = doctor()
     assert (code, steps["private-name"]["outcome"]) == (0, "ok"), steps
 
@@ -42,6 +57,26 @@ def firewall():
     code, steps = doctor()
     assert [code, *(steps[step]["outcome"] for step in STEPS[-3:])] == [4, "ok", "failed", "not-tried"], steps
     assert "firewall or VPN" in steps["load-balancer"]["detail"], steps
+
+
+def hung_server():
+    """A server that has stopped accepting connections is as silent as a firewall, but isn't the machine's fault."""
+    run(PROGRAM, *SMALL, "--detach", f"--aws-port={PORT}")
+    deploy(web_definition("web", stopTimeout=2))
+    docker("pause", container_of("web"))
+    task = boto3.client("ecs").describe_tasks(tasks=boto3.client("ecs").list_tasks()["taskArns"])["tasks"][0]
+    address = task["containers"][0]["networkInterfaces"][0]["privateIpv4Address"]
+    callers = [socket.socket() for _ in range(30)]
+    for caller in callers:
+        caller.setblocking(False)
+        caller.connect_ex((address, 80))
+
+    def failures():
+        report = subprocess.run([PROGRAM, "check", "-o", "json"], capture_output=True, check=False).stdout
+        return [one["name"] for one in json.loads(report).get("findings", []) if "FAILING" in one["verdict"]]
+
+    assert until(failures) == ["target-unhealthy"]
+    run(PROGRAM, "down", "--volumes")
 
 
 def serve_private_registry():
@@ -105,7 +140,15 @@ def logins():
     pathlib.Path(".docker/config.json").write_text(json.dumps({"credHelpers": {registry: "test"}}))
     task = run_job()
     assert task["containers"][0].get("exitCode") == 7, task
-    search = ["grep", "--recursive", "--devices=skip", "--quiet", "in-keychain", "/srv/docker/containers", "/srv/docker/volumes"]
+    search = [
+        "grep",
+        "--recursive",
+        "--devices=skip",
+        "--quiet",
+        "in-keychain",
+        "/srv/docker/containers",
+        "/srv/docker/volumes",
+    ]
     assert subprocess.run(search, check=False).returncode == 1, "the password is stored"
     run(PROGRAM, "down", "--volumes")
     until(lambda: "supply-logins" not in run("ps", "-eo", "args"))
@@ -117,10 +160,14 @@ def other_network():
         run("ip", "route", "add", half, "dev", "docker0")
     run("ip", "route", "delete", "172.17.0.0/16")
     del os.environ["DRYDOCK_ENDPOINT"]
-    make_image()
     docker("tag", BUSYBOX, "guest/busybox:1")
     pathlib.Path("drydock.yaml").write_text("cloudformation: stack.yaml\n")
     pathlib.Path("stack.yaml").write_text((TREE / "tests/guest/stack.yaml").read_text().replace("/passwd", "/hostname"))
+    assert (
+        subprocess.run([PROGRAM, "dev", "--once", "--image=mistyped:1"], capture_output=True, check=False).returncode
+        != 0
+    )
+    make_image()
     for _ in ["creates the cluster", "finds its data again"]:
         run(PROGRAM, "dev", "--once")
         url = run(PROGRAM, "service", "open", "front")
@@ -131,4 +178,4 @@ def other_network():
     assert not json.loads(pathlib.Path(".local/share/drydock/projects.json").read_text())["projects"]
 
 
-{"healthy": healthy, "firewall": firewall, "logins": logins, "other_network": other_network}[sys.argv[1]]()
+{scenario.__name__: scenario for scenario in [healthy, firewall, hung_server, logins, other_network]}[sys.argv[1]]()

@@ -68,13 +68,19 @@ pub(super) struct ReportFile {
 
 impl ReportFile {
     pub(super) fn parse(text: &str) -> Result<Self, String> {
-        let parts = text.split_once('=').filter(|(_, path)| !path.is_empty());
-        let (format, path) = parts.ok_or("write FORMAT=FILE, such as sarif=drydock.sarif")?;
+        let parts = text.split_once('=').filter(|(_, path)| !matches!(*path, "" | "-"));
+        let (format, path) =
+            parts.ok_or("write FORMAT=FILE, such as sarif=drydock.sarif; --format chooses what is printed")?;
         let format = clap::ValueEnum::from_str(format, false);
         Ok(Self {
             format: format.map_err(|_| "the formats are text, json, junit, sarif and markdown")?,
             path: path.into(),
         })
+    }
+
+    /// Whether writing it would destroy this file.
+    pub(super) fn replaces(&self, file: &Path) -> bool {
+        self.path.canonicalize().is_ok_and(|path| file.canonicalize().is_ok_and(|file| file == path))
     }
 
     pub(super) fn write(&self, summary: Summary<'_>, style: Style<'_>, screen: &Screen) -> Result<(), Failure> {

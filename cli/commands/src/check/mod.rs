@@ -338,8 +338,12 @@ pub fn report(
     let summary = Summary { response: &response, demand: arguments.demand() };
     let is_of_files = arguments.templates.is_given() || !arguments.paths.is_empty();
     let style = Style { format: arguments.format, is_of_files, fallback_file };
-    arguments.report.iter().try_for_each(|file| file.write(summary, style, screen))?;
+    let mut inputs = arguments.paths().iter().map(PathBuf::as_path).chain(fallback_file);
+    if let Some(input) = inputs.find(|input| arguments.report.iter().any(|file| file.replaces(input))) {
+        return Err(Failure::Usage(format!("--report would overwrite {}, which is being checked", input.display())));
+    }
     let printed = formats::show(summary, style, screen);
+    arguments.report.iter().try_for_each(|file| file.write(summary, style, screen))?;
     let fails = summary.fails(&arguments.consequences());
     if !fails && response.findings.iter().any(is_failure) {
         screen.note("note: --fail-on selects none of these failures, so the exit code is 0.");

@@ -1,6 +1,7 @@
 //! Creates and starts a project's own cluster.
 
 use std::collections::BTreeSet;
+use std::path::Path;
 
 use drydock_client::client::{Client, client_token};
 use drydock_client::failure::Failure;
@@ -15,28 +16,44 @@ use super::{Request, free_ports, loopback_network, shared_ports, stopped_again};
 /// How often a new cluster is replaced to get load balancer addresses of its own. Then it is kept, with a note.
 const REDRAWS_MAX: u32 = 3;
 
-pub(super) async fn reserve(request: &Request<'_>, registry: &Registry) -> Result<OwnCluster, Failure> {
+pub(super) fn reserve(name: &str, registry: &Registry) -> Result<OwnCluster, Failure> {
     let ports = free_ports(registry, shared_ports(registry)?)?;
-    let id = format!("{}-{:.8}", request.plan.name, client_token()?);
-    let is_chosen = request.arguments.image.is_none()
-        && drydock_local::HAS_SERVERS
-        && engine::needs_image(request.arguments.runtime).await;
-    if is_chosen {
-        request.screen.note("note: the engine has a network of its own, so the cluster runs there, in Drydock's image");
-    }
-    Ok(OwnCluster { id, ports, marks: None, uses_image: is_chosen || request.arguments.image.is_some(), image: None })
+    Ok(OwnCluster { id: format!("{name}-{:.8}", client_token()?), ports, marks: None, uses_image: false, image: None })
 }
 
-/// Records the image of `--image`, which a running cluster gets at its next start.
-pub(super) fn adopt_image(project: &mut Project, image: &str) -> Result<(), Failure> {
-    let Some(cluster) = project.cluster.as_mut().filter(|cluster| cluster.is_in_container()) else {
-        let advice = if project.cluster.is_some() { "drydock down --volumes" } else { "drydock dev --destroy" };
-        return Err(Failure::Usage(format!(
-            "this project's data is in a cluster that --image can't use: remove the data with `{advice}` first"
-        )));
-    };
-    cluster.image = Some(image.to_owned()).filter(|image| image != images::LOCAL);
-    Ok(())
+/// Decides whether the project's cluster runs in a container. That is settled once the cluster has run, because its data can't move.
+pub(super) async fn choose_place(request: &Request<'_>, project: &mut Project) -> Result<(), Failure> {
+    let is_wanted = request.arguments.image.is_some();
+    match &mut project.cluster {
+        Some(cluster) if cluster.marks.is_none() && projects::stored_layout(&cluster.data_dir()?).is_none() => {
+            let is_needed =
+                !is_wanted && drydock_local::HAS_SERVERS && engine::needs_image(request.arguments.runtime).await;
+            if is_needed {
+                request
+                    .screen
+                    .note("note: the engine has a network of its own, so the cluster runs there, in Drydock's image");
+            }
+            cluster.uses_image = is_wanted || is_needed;
+            Ok(())
+        }
+        Some(cluster) if cluster.is_in_container() => Ok(()),
+        cluster if is_wanted => {
+            let advice = if cluster.is_some() { "drydock down --volumes" } else { "drydock dev --destroy" };
+            Err(Failure::Usage(format!(
+                "this project's data is in a cluster that --image can't use: remove the data with `{advice}` first"
+            )))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Records the image of `--image` for later starts. This follows a successful start, so that a mistyped name isn't kept.
+pub(super) fn remember_image(folder: &Path, image: &str) -> Result<(), Failure> {
+    let (mut registry, lock) = Registry::lock()?;
+    if let Some(cluster) = registry.position(folder).and_then(|index| registry.projects[index].cluster.as_mut()) {
+        cluster.image = Some(image.to_owned()).filter(|image| image != images::LOCAL);
+    }
+    registry.write(&lock)
 }
 
 pub(super) async fn start(request: &Request<'_>, cluster: &OwnCluster) -> Result<Client, Failure> {

@@ -15,6 +15,8 @@ use crate::up::container::detached::Volume;
 
 /// The last lines of a failed command that are shown.
 const LINES_MAX: usize = 8;
+/// About what an empty cluster writes.
+const FREE_BYTES_MIN: u64 = 32 * 1_024 * 1_024;
 const OPTIONS: [&str; 7] =
     ["--detach", "--runtime=docker", "--controllers=1", "--instances=1", "--fast", "--api-port=0", "--aws-port=0"];
 
@@ -27,11 +29,19 @@ pub(super) struct Cluster {
 
 impl Cluster {
     pub(super) fn claim(image: Option<String>) -> Result<Self, Problem> {
-        let homeless = |failure| Problem::new(failure, "Set HOME or XDG_DATA_HOME to a folder that you can write to.");
-        let folder = local_cluster::default_path().map_err(homeless)?.with_file_name("doctor");
+        let homeless =
+            |cause: String| Problem::new(cause, "Set HOME or XDG_DATA_HOME to a folder that you can write to.");
+        let folder =
+            local_cluster::default_path().map_err(|_| homeless("There is no folder for clusters".to_owned()))?;
+        let folder = folder.with_file_name("doctor");
         let path = folder.with_extension("lock");
         let lock = path.parent().map_or(Ok(()), std::fs::create_dir_all).and_then(|()| File::create(&path));
-        let lock = lock.map_err(Failure::system(format!("can't create {}", path.display()))).map_err(homeless)?;
+        let lock = lock.map_err(|error| homeless(format!("{} can't be created: {error}", path.display())))?;
+        // On a full disk, a cluster couldn't even log why it doesn't start.
+        if rustix::fs::fstatvfs(&lock).is_ok_and(|disk| disk.f_bavail.saturating_mul(disk.f_frsize) < FREE_BYTES_MIN) {
+            let cause = format!("The disk that has {} is full", folder.display());
+            return Err(Problem::new(cause, "Free disk space, or set XDG_DATA_HOME to a folder on another disk."));
+        }
         lock.try_lock().map_err(|_| Problem::new("Another `drydock doctor` is running.", "Wait for it to end."))?;
         Ok(Self { folder, image, _lock: lock })
     }
@@ -79,7 +89,8 @@ impl Cluster {
         }
         let text = [output.stdout, output.stderr].concat();
         let text = String::from_utf8_lossy(&text);
-        let lines: Vec<&str> = text.lines().collect();
+        // One line names a log that is removed with the cluster.
+        let lines: Vec<&str> = text.lines().filter(|line| !line.contains("up.log")).collect();
         Err(lines[lines.len().saturating_sub(LINES_MAX)..].join("\n"))
     }
 }

@@ -63,12 +63,17 @@ pub(super) async fn tools() -> Result<String, Problem> {
 pub(super) fn network(location: Location, named_image: Option<&str>) -> Result<(String, Option<String>), Problem> {
     if named_image.is_none() && crate::HAS_SERVERS && !is_helped_by_image(location) {
         // The trial shows whether such an engine's tasks can be reached all the same.
-        let doubt = obstacle(location).map(|(reason, _)| format!(", although {reason}")).unwrap_or_default();
+        let doubt = obstacle(location).map(|reason| format!(", although {reason}")).unwrap_or_default();
         return Ok((format!("Clusters run on this machine{doubt}."), None));
     }
     let image = images::resolve(named_image.unwrap_or(images::LOCAL)).map_err(|_| {
+        let need = if named_image.is_some() {
+            "The cluster is to run in a container"
+        } else {
+            "The engine has a network of its own, so the cluster must run there"
+        };
         Problem::new(
-            "The engine has a network of its own, so the cluster must run there, but Drydock's image is missing.",
+            format!("{need}, but Drydock's image is missing."),
             format!("Run `docker build --tag {} .` in Drydock's source, or `docker load` its package.", images::LOCAL),
         )
     })?;

@@ -73,9 +73,9 @@ async fn prepare(arguments: &Arguments, report: &mut Report) -> Option<(Docker, 
 
 async fn start_task(context: &Context, docker: &Docker, cluster: &Cluster) -> Result<(String, ()), Problem> {
     if let Some(image) = cluster.image() {
-        return trial::task(context, image).await;
+        return trial::task(context, docker, image).await;
     }
     let import = image::make_hello(docker).await;
     import.map_err(|failure| Problem::new(failure, "Make sure that the engine's disk has room for this program."))?;
-    trial::task(context, image::HELLO).await
+    trial::task(context, docker, image::HELLO).await
 }

@@ -74,7 +74,7 @@ impl Entry {
             Outcome::Failed => "FAILED",
             Outcome::NotTried => "not tried",
         };
-        let fix = (!self.fix.is_empty()).then(|| format!("\nFix: {}", self.fix)).unwrap_or_default();
+        let fix = if self.fix.is_empty() { String::new() } else { format!("\nFix: {}", self.fix) };
         let text = format!("{}{fix}", self.detail).replace('\n', &format!("\n{:26}", ""));
         format!("{}\n", format!("{label:10} {:14} {text}", self.step.title()).trim_end())
     }
@@ -130,7 +130,7 @@ impl Report {
         let verdict = if self.passed {
             "\nThis machine can run Fargate services."
         } else {
-            "\nThis machine can't run Fargate services behind a load balancer yet. `drydock check PATH` works without them."
+            "\nThe trial has failed. `drydock check PATH` works all the same, because it runs no containers."
         };
         let printed = self.screen.answer_line(&self, || verdict.to_owned());
         if self.passed { printed } else { Err(Failure::Ended(EXIT_WAIT)) }

@@ -2,11 +2,14 @@
 
 use std::time::{Duration, Instant};
 
+use bollard::Docker;
 use drydock_client::client::Kind;
 use drydock_client::context::Context;
 use drydock_client::failure::Failure;
 use drydock_client::pages;
 use drydock_commands::{check, open, stack};
+use drydock_model::cidr::Cidr;
+use drydock_node_agent::runtime::docker::free_range;
 use drydock_proto::control::{CheckRequest, Finding, Verdict};
 use drydock_tls::plain_http;
 use http::Uri;
@@ -15,6 +18,9 @@ use serde_json::json;
 use super::report::Problem;
 
 const TEMPLATE: &str = include_str!("stack.yaml");
+/// The ranges of the template's VPC and subnets begin with this. If the machine uses that range, one of the others takes its place.
+const NETWORK: &str = "10.213.";
+const OTHER_NETWORKS: [&str; 4] = ["10.117.", "172.30.", "198.18.", "198.19."];
 const SERVICE: &str = "web";
 /// The time for the task to start, and then for each request to succeed. After it, the step fails.
 const START_MAX: Duration = Duration::from_secs(120);
@@ -26,14 +32,26 @@ const BODY_BYTES_MAX: u64 = 4_096;
 
 const ENGINE_FIX: &str =
     "Correct what the message names. The engine's own log may have more, such as `journalctl -u docker`.";
-const FIREWALL_FIX: &str = "Let this machine reach the engine's bridges and 127.31.0.0/16 in your firewall and your VPN, and stop any \
-                            program that has port 80 on all addresses.";
+const FIREWALL_FIX: &str =
+    "Let this machine reach the engine's bridges and 127.31.0.0/16 in your firewall and your VPN.";
 const HELPER_FIX: &str = "Private names need a helper container with the capabilities SYS_ADMIN and NET_ADMIN and the engine's process \
                           ids. Allow those, for example by turning off Docker Desktop's Enhanced Container Isolation.";
 
-pub(super) async fn task(context: &Context, image: &str) -> Result<(String, ()), Problem> {
+/// The stack, in a range that no network and no route uses.
+async fn template(docker: &Docker) -> Result<String, Problem> {
+    for network in std::iter::once(NETWORK).chain(OTHER_NETWORKS) {
+        let range: Vec<Cidr> = format!("{network}0.0/16").parse().into_iter().collect();
+        if free_range(docker, &range).await.map_err(|error| Problem::new(error, ENGINE_FIX))?.is_some() {
+            return Ok(TEMPLATE.replace(NETWORK, network));
+        }
+    }
+    // Tasks can also run in a range that overlaps a route.
+    Ok(TEMPLATE.to_owned())
+}
+
+pub(super) async fn task(context: &Context, docker: &Docker, image: &str) -> Result<(String, ()), Problem> {
     let parameters = json!([{ "ParameterKey": "Image", "ParameterValue": image }]);
-    let request = json!({ "StackName": "doctor", "TemplateBody": TEMPLATE, "Parameters": parameters });
+    let request = json!({ "StackName": "doctor", "TemplateBody": template(docker).await?, "Parameters": parameters });
     let creation = stack::call(context, Kind::Once, "CreateStack", &request).await;
     creation.map_err(|failure| Problem::new(failure, "Make sure that the image has this program's version."))?;
     let runs = async || {

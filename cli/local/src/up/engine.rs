@@ -90,7 +90,7 @@ pub(crate) fn is_helped_by_image(location: Location) -> bool {
     matches!(location, Location::Rootless | Location::VirtualMachine) && own_container::id().is_none()
 }
 
-/// Whether a new cluster should run in Drydock's image. Without that image it runs on the machine, and says what won't work.
+/// Whether a new cluster should run in Drydock's image. Without that image it runs on the machine, which is enough for some stacks.
 pub async fn needs_image(wanted: Runtime) -> bool {
     if wanted == Runtime::Simulated {
         return false;
@@ -99,31 +99,44 @@ pub async fn needs_image(wanted: Runtime) -> bool {
     locate(&docker).await.is_ok_and(is_helped_by_image) && images::resolve(images::LOCAL).is_ok()
 }
 
-/// Why load balancers can't reach tasks, and what to do about it.
-pub(crate) const fn obstacle(location: Location) -> Option<(&'static str, &'static str)> {
-    const USE_IMAGE: &str = "`drydock up --image` runs the cluster beside its tasks";
+/// Why load balancers can't reach tasks.
+pub(crate) const fn obstacle(location: Location) -> Option<&'static str> {
     Some(match location {
         Location::Here => return None,
-        Location::AroundThisContainer => {
-            ("this container is on Docker's bridge", "Start it with --network host, or run Drydock's own image")
-        }
-        Location::Rootless => ("a rootless engine has a network of its own", USE_IMAGE),
-        Location::VirtualMachine => ("Docker's network isn't this machine's, as with Docker Desktop", USE_IMAGE),
-        Location::Remote => {
-            ("Docker is reached by TCP, and may be on another machine", "Run Drydock on Docker's machine")
-        }
+        Location::AroundThisContainer => "this container is on Docker's bridge",
+        Location::Rootless => "a rootless engine has a network of its own",
+        Location::VirtualMachine => "Docker's network isn't this machine's, as with Docker Desktop",
+        Location::Remote => "Docker is reached by TCP, and may be on another machine",
     })
 }
 
-/// Says at once what won't work with an engine's location.
-fn warn_of(location: Location, console: &Console) {
-    if let Some((reason, remedy)) = obstacle(location) {
-        let verb =
-            if matches!(location, Location::Remote | Location::AroundThisContainer) { "may not" } else { "can't" };
-        console.line(&format!(
-            "note: {reason}, so load balancers {verb} reach awsvpc tasks, which include all of Fargate's. {remedy}"
-        ));
-    }
+/// Whose cluster is starting. Each has its own way into Drydock's image.
+#[derive(Debug, Clone, Copy)]
+pub enum Owner {
+    /// `drydock up`.
+    User,
+    /// `drydock dev`.
+    Project,
+    /// `drydock ci`.
+    Job,
+}
+
+fn warning(location: Location, owner: Owner) -> Option<String> {
+    let reason = obstacle(location)?;
+    let (verb, remedy) = match (location, owner) {
+        (Location::AroundThisContainer, _) => ("may not", "Start it with --network host, or run Drydock's own image"),
+        (Location::Remote, _) => ("may not", "Run Drydock on Docker's machine"),
+        (_, Owner::User) => ("can't", "`drydock up --image` runs the cluster beside its tasks"),
+        (_, Owner::Project) => (
+            "can't",
+            "Get Drydock's image (`drydock doctor` says how), remove this cluster with `drydock down --volumes`, and run \
+             `drydock dev` again",
+        ),
+        (_, Owner::Job) => ("can't", "Use an engine that runs as root on this machine"),
+    };
+    Some(format!(
+        "note: {reason}, so load balancers {verb} reach awsvpc tasks, which include all of Fargate's. {remedy}"
+    ))
 }
 
 /// What listens on tasks' ports, where several agents would take them from each other.
@@ -138,9 +151,9 @@ pub fn forwarder(location: Option<Location>, layout: &Layout) -> Result<Option<F
 ///
 /// # Errors
 /// The engine doesn't respond.
-pub async fn announce(docker: Option<&Docker>, console: &Console) -> Result<Option<Location>, Failure> {
+pub async fn announce(docker: Option<&Docker>, owner: Owner, console: &Console) -> Result<Option<Location>, Failure> {
     let Some(docker) = docker else { return Ok(None) };
     let location = locate(docker).await?;
-    warn_of(location, console);
+    warning(location, owner).iter().for_each(|line| console.line(line));
     Ok(Some(location))
 }

@@ -335,7 +335,8 @@ async fn run_cluster(arguments: &Arguments, path: &Path, site: &Site, screen: Sc
     arguments.configure(&mut children)?;
     children.exposure = Exposure::at(site, &layout, arguments, data.path())?;
     children.agent_grace = site.outside().map_or(children.agent_grace, |outside| outside.agent_grace);
-    let location = engine::announce(docker.as_ref(), &console).await?;
+    let owner = if crate::projects::cluster_in(path).is_some() { engine::Owner::Project } else { engine::Owner::User };
+    let location = engine::announce(docker.as_ref(), owner, &console).await?;
     match (site, &docker) {
         (Site::Machine, _) if location == Some(Location::Here) => {
             children.exposure.low_ports_engine = context::selection().ok().map(|selection| selection.host);

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use drydock_client::client::{Client, Kind};
 use drydock_proto::control::{CheckRequest, Finding, SurveyRequest, Verdict};
-use drydock_words::findings::{dismissal, in_short, is_failure, label, subject};
+use drydock_words::findings::{MACHINE_FAULT, dismissal, in_short, is_failure, label, subject};
 use drydock_words::warnings;
 
 use super::console::Console;
@@ -51,6 +51,15 @@ impl Warnings {
             self.recorded = recorded;
         }
         if let Ok(check) = check {
+            self.news(&check.findings, Instant::now()).iter().for_each(|line| console.line(line));
+        }
+    }
+
+    /// Like [`Self::look`], for a time in which the stack's own findings can't be trusted yet.
+    pub async fn look_at_machine(&mut self, client: &Client, console: &Console) {
+        let request = CheckRequest { allow_stale: true, ..CheckRequest::default() };
+        if let Ok(mut check) = client.patient(ASK_EVERY).ask(Kind::Read, request).await {
+            check.findings.retain(|finding| finding.name == MACHINE_FAULT);
             self.news(&check.findings, Instant::now()).iter().for_each(|line| console.line(line));
         }
     }

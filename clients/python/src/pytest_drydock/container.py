@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import contextlib
+import os
+import platform
 import shutil
 import subprocess
 import sys
@@ -18,6 +20,23 @@ sys.stdin.read()
 subprocess.run(sys.argv[1:], capture_output=True)
 """
 """Runs its arguments when pytest closes the pipe or is killed."""
+USUAL_SOCKET = "/var/run/docker.sock"
+"""Where the virtual machines of engines have their socket, and where the image expects it."""
+
+
+def engine_socket(docker: str) -> str:
+    """Return the selected engine's socket as that engine names it, by the rule of `drydock up --image`."""
+
+    def ask(*words: str) -> str:
+        # If the engine doesn't respond, `docker run` says so.
+        return subprocess.run([docker, *words], capture_output=True, text=True, check=False).stdout.strip()
+
+    if named := os.environ.get("DRYDOCK_ENGINE_SOCKET"):
+        return named
+    host = os.environ.get("DOCKER_HOST") or ask("context", "inspect", "--format", "{{.Endpoints.docker.Host}}")
+    kernel, _, system = ask("info", "--format", "{{.KernelVersion}} {{.OperatingSystem}}").partition(" ")
+    is_here = kernel == platform.release() and "Docker Desktop" not in system
+    return host.removeprefix("unix://") if is_here and host.startswith("unix://") else USUAL_SOCKET
 
 
 @contextlib.contextmanager
@@ -31,7 +50,7 @@ def up(image: str, options: Sequence[str], folder: Path, project: Path) -> Itera
         raise program.ProgramError(f"the image {image} needs the docker command, which isn't on PATH")
     name = f"drydock-pytest-{uuid.uuid4().hex[:12]}"
     command = [docker, "run", "--name", name, "--publish", "127.0.0.1::4566"]
-    command += ["--volume", "/var/run/docker.sock:/var/run/docker.sock"]
+    command += ["--volume", f"{engine_socket(docker)}:{USUAL_SOCKET}"]
     if sys.platform != "win32" and project != project.parent:
         # Options such as --init name files of the project.
         command += ["--volume", f"{project}:{project}:ro", "--workdir", str(Path.cwd())]

@@ -76,19 +76,19 @@ impl Complaint<'_> {
     }
 }
 
-/// The errors that only a machine can cause, whatever the task definition says, and the correction of each.
+/// The errors that depend on the machine, and the correction of each. Those that a task's own limits can cause too are left out.
 const REMEDIES: [(&[&str], &str); 11] = [
     (&["no space left on device", "disk quota exceeded"], "Free disk space, for example with `docker system prune`"),
     (
-        &["too many open files", "cannot allocate memory", "resource temporarily unavailable"],
-        "Stop other containers, or give the engine more memory, processes and open files",
+        &["too many open files in system", "unable to create session key"],
+        "Stop other containers, or raise the kernel's limits",
     ),
     (
         &["error setting rlimit", "setrlimit"],
         "Raise the engine's own limits, or lower the task's ulimits for this machine",
     ),
     (
-        &["iptables failed", "iptables: ", "ip6tables", "netavark", "failed to setup ip tables"],
+        &["iptables failed", "iptables: ", "ip6tables failed", "netavark: ", "failed to setup ip tables"],
         "Restart the engine, which loses its rules when the firewall is reloaded",
     ),
     (
@@ -118,6 +118,13 @@ const REMEDIES: [(&[&str], &str); 11] = [
 /// What to do about an error, if the machine has caused it.
 pub(crate) fn remedy(message: &str) -> Option<&'static str> {
     let message = message.to_lowercase();
+    // These quote the task's own command or user, which may be any of the phrases.
+    if ["exec: ", "executable file", "unable to find user", "chdir to cwd"]
+        .iter()
+        .any(|phrase| message.contains(phrase))
+    {
+        return None;
+    }
     REMEDIES
         .iter()
         .find(|(phrases, _)| phrases.iter().any(|phrase| message.contains(phrase)))

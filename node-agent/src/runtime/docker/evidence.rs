@@ -50,6 +50,8 @@ pub(super) struct Container {
     /// Only the container that holds the namespace of a task with Service Connect has them.
     aliases: Option<Vec<String>>,
     image: Arc<OnceLock<ImageFacts>>,
+    /// A load balancer's health check has arrived at its task.
+    was_reached: bool,
 }
 
 impl Container {
@@ -71,6 +73,7 @@ impl Container {
             gets_sigterm: matches!(stop_signal, None | Some("" | "SIGTERM" | "TERM" | "15")),
             aliases: has_aliases.then(|| host_names.collect()),
             image: Arc::default(),
+            was_reached: false,
         })
     }
 
@@ -92,8 +95,18 @@ impl Containers {
 
     pub(super) fn follow(&self, details: &ContainerInspectResponse) {
         if let Some(container) = Container::read(details) {
-            self.lock().insert(container.id.clone(), container);
+            let mut all = self.lock();
+            let was_reached = all.get(&container.id).is_some_and(|earlier| earlier.was_reached);
+            all.insert(container.id.clone(), Container { was_reached, ..container });
         }
+    }
+
+    pub(super) fn note_reached(&self, id: &str) {
+        self.lock().get_mut(id).into_iter().for_each(|container| container.was_reached = true);
+    }
+
+    pub(super) fn was_reached(&self, id: &str) -> bool {
+        self.lock().get(id).is_some_and(|container| container.was_reached)
     }
 
     pub(super) fn forget(&self, id: &str) {

@@ -85,6 +85,8 @@ mod tests {
             "exec: \"iptables\": executable file not found in $PATH",
             "unable to find user app: no matching entries in passwd file",
             "container init was OOM-killed (memory limit too low?)",
+            "exec: \"netavark: \": executable file not found in $PATH",
+            "open /proc/self/fd: too many open files",
             "manifest unknown",
         ];
         let expectations = [(&machines[..], Some(LocalCause::Machine)), (&stacks[..], None)];

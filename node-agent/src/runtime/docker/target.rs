@@ -42,8 +42,11 @@ pub(crate) async fn check(
     let refusal = Fact::RefusedCheck(RefusedCheck { target_group_arn: target.target_group_arn.clone(), port });
     let task_id = short_name(task.task_arn());
     let is_own_address = task.network_mode() == NetworkMode::Awsvpc;
-    let fault = is_own_address.then(|| fault_on_the_way(&reply, || has_route(asked.ip()))).flatten();
-    if fault.is_none() {
+    // Once a check has arrived, silence means that the server's queue of connections is full.
+    let is_way_unknown = is_own_address && !runtime.containers.was_reached(runtime_id);
+    let fault = is_way_unknown.then(|| fault_on_the_way(&reply, || has_route(asked.ip()))).flatten();
+    if is_way_unknown && fault.is_none() {
+        runtime.containers.note_reached(runtime_id);
         runtime.witness.retract(task_id, |_, fact| matches!(fact, Fact::MachineFault(_)));
     }
     if let Some(kind) = fault {

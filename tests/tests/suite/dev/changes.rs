@@ -208,3 +208,26 @@ async fn a_cdk_app_is_synthesized_twice_and_a_renamed_construct_loses_its_data()
     assert_eq!(git(&folder, "status --porcelain --ignored")?, " M app.py\n");
     cluster.finish().await
 }
+
+#[test]
+fn one_check_writes_several_reports_but_never_over_its_own_files() -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let template = TEMPLATE.replace("PAY_PER_REQUEST", "FREE");
+    fs::write(folder.path().join("template.yaml"), &template)?;
+    let check = |reports: &[&str]| {
+        let mut command = Command::new(drydock_tests::binary());
+        command.args(["check", "template.yaml"]).args(reports.iter().map(|report| format!("--report={report}")));
+        command.current_dir(folder.path()).output()
+    };
+    let read = |name: &str| fs::read_to_string(folder.path().join(name));
+
+    let output = check(&["sarif=a.sarif", "text=a.txt"])?;
+    assert_eq!(output.status.code(), Some(4));
+    assert_eq!(read("a.txt")?.as_bytes(), output.stdout);
+    assert_eq!(serde_json::from_str::<Value>(&read("a.sarif")?)?["runs"][0]["results"][0]["level"], "error");
+    for report in ["text=./template.yaml", "sarif=-", "html=a.html", "sarif"] {
+        assert_eq!(check(&[report])?.status.code(), Some(2), "{report}");
+    }
+    assert_eq!(read("template.yaml")?, template);
+    Ok(())
+}

@@ -121,6 +121,12 @@ async fn the_doctor_blames_a_firewall_between_the_load_balancer_and_its_task() -
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "full; needs boto3, dockerd, pytest"]
+async fn a_server_that_hangs_is_not_blamed_on_the_machine() -> Result<()> {
+    run_natively("machine.py hung_server").await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full; needs boto3, dockerd, pytest"]
 async fn a_cluster_in_the_image_pulls_with_a_login_from_the_users_keychain() -> Result<()> {
     run_natively("machine.py logins").await
 }
