@@ -74,7 +74,8 @@ jobs:
         run: |
           brew install bash coreutils gnu-sed gnu-tar
           for formula in coreutils gnu-sed gnu-tar; do PATH=$(brew --prefix "$formula")/libexec/gnubin:$PATH; done
-          cli/package/make archive wheels
+          # These runners lack the memory for the profile dist, and a Mac runs no servers that would profit from it.
+          cli/package/make --profile release archive wheels
       # These runners have no container engine.
       - name: Try the wheel
         run: |

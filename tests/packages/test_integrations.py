@@ -130,7 +130,7 @@ def test_a_pull_request_is_checked_against_the_commit_that_it_was_merged_into(or
     job = Job(origin, release, {"base": outdated, "head": head})
 
     assert job.run() == 4, job.log
-    assert "renamed-resource" in job.errors() and "renamed-resource" in job.summary
+    assert "update-refused" in job.errors() and "update-refused" in job.summary
     assert re.fullmatch(r"::stop-commands::(\w{32})\n.*WOULD FAIL.*\n::\1::\n", job.log, re.DOTALL)
     assert job.run(against="none") == 0, job.log
     assert job.errors() == [] and "PASSED" in job.summary.upper()
