@@ -58,6 +58,13 @@ def firewall():
     assert [code, *(steps[step]["outcome"] for step in STEPS[-3:])] == [4, "ok", "failed", "not-tried"], steps
     assert "firewall or VPN" in steps["load-balancer"]["detail"], steps
 
+    run("iptables", "--flush", "OUTPUT")
+    run("sysctl", "--write", "net.bridge.bridge-nf-call-iptables=1")
+    run("iptables", "--insert", "DOCKER-USER", "--jump", "DROP")
+    code, steps = doctor()
+    assert [code, *(steps[step]["outcome"] for step in STEPS[-3:])] == [4, "ok", "ok", "failed"], steps
+    assert "forward packets" in steps["private-name"]["fix"], steps
+
 
 def hung_server():
     """A server that has stopped accepting connections is as silent as a firewall, but isn't the machine's fault."""

@@ -65,7 +65,7 @@ Resources:
   PrivateName:
     Type: AWS::ServiceDiscovery::Service
     Properties:
-      Name: web
+      Name: neighbour
       NamespaceId: !Ref Namespace
       DnsConfig: { DnsRecords: [{ Type: A, TTL: 1 }] }
   Definition:
@@ -78,7 +78,7 @@ Resources:
       ContainerDefinitions:
         - Name: web
           Image: !Ref Image
-          Command: [serve-hello, --port=8080, "--call=web.doctor.internal:8080", --call-for=/name]
+          Command: [serve-hello, --port=8080, "--call=neighbour.doctor.internal:8080", --call-for=/name]
           PortMappings: [{ ContainerPort: 8080 }]
   Service:
     Type: AWS::ECS::Service
@@ -92,4 +92,15 @@ Resources:
       NetworkConfiguration:
         AwsvpcConfiguration: { Subnets: [!Ref SubnetA], SecurityGroups: [!Ref TaskGroup], AssignPublicIp: ENABLED }
       LoadBalancers: [{ ContainerName: web, ContainerPort: 8080, TargetGroupArn: !Ref Targets }]
+  # The first task calls this one, because a firewall may drop what the machine forwards between containers.
+  Neighbour:
+    Type: AWS::ECS::Service
+    DependsOn: [ToInternet, RoutesOfB]
+    Properties:
+      ServiceName: neighbour
+      TaskDefinition: !Ref Definition
+      LaunchType: FARGATE
+      DesiredCount: 1
+      NetworkConfiguration:
+        AwsvpcConfiguration: { Subnets: [!Ref SubnetB], SecurityGroups: [!Ref TaskGroup], AssignPublicIp: ENABLED }
       ServiceRegistries: [{ RegistryArn: !GetAtt PrivateName.Arn }]

@@ -34,8 +34,9 @@ const ENGINE_FIX: &str =
     "Correct what the message names. The engine's own log may have more, such as `journalctl -u docker`.";
 const FIREWALL_FIX: &str =
     "Let this machine reach the engine's bridges and 127.31.0.0/16 in your firewall and your VPN.";
-const HELPER_FIX: &str = "Private names need a helper container with the capabilities SYS_ADMIN and NET_ADMIN and the engine's process \
-                          ids. Allow those, for example by turning off Docker Desktop's Enhanced Container Isolation.";
+const NEIGHBOUR_FIX: &str = "Let the firewall forward packets between containers: `iptables -S FORWARD` shows its rules. If the name isn't \
+                             found, let the engine run a helper with the capabilities SYS_ADMIN and NET_ADMIN, which Docker Desktop's \
+                             Enhanced Container Isolation forbids.";
 
 /// The stack, in a range that no network and no route uses.
 async fn template(docker: &Docker) -> Result<String, Problem> {
@@ -75,8 +76,8 @@ pub(super) async fn load_balancer(context: &Context) -> Result<(String, Uri), Pr
 }
 
 pub(super) async fn private_name(context: &Context, url: &Uri) -> Result<(String, ()), Problem> {
-    retry(context, RESPONSE_MAX, HELPER_FIX, async || get(url, "/name").await).await?;
-    Ok(("The task finds itself by its name in Cloud Map.".to_owned(), ()))
+    retry(context, RESPONSE_MAX, NEIGHBOUR_FIX, async || get(url, "/name").await).await?;
+    Ok(("The task reaches a second task by its name in Cloud Map.".to_owned(), ()))
 }
 
 /// Repeats an attempt until it succeeds, its time is up, or the cluster knows of a failure.
