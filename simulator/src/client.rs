@@ -420,6 +420,15 @@ impl World {
     /// Asks the leader for a director, and lets time pass until the answer is there. Refusals are errors.
     pub(crate) fn request(&mut self, command: Command) -> Result<Outcome, String> {
         let name = command.name();
+        match self.outcome_of(command)? {
+            Outcome::Refused(error) => Err(format!("{name} is refused: {error}")),
+            outcome => Ok(outcome),
+        }
+    }
+
+    /// Like [`Self::request`], but a refusal is an outcome.
+    pub(crate) fn outcome_of(&mut self, command: Command) -> Result<Outcome, String> {
+        let name = command.name();
         self.clients[DIRECTOR].outcome = None;
         self.ask(DIRECTOR, Some(command));
         let end = self.now + ANSWER_MS_MAX;
@@ -427,7 +436,6 @@ impl World {
             self.run(ANSWER_EVERY_MS);
             self.sound()?;
             match self.clients[DIRECTOR].outcome.take() {
-                Some(Outcome::Refused(error)) => return Err(format!("{name} is refused: {error}")),
                 Some(outcome) => return Ok(outcome),
                 // Whoever is asked next has another name for it.
                 None if self.clients[DIRECTOR].asked.as_ref().is_some_and(|asked| asked.call == 0) => {

@@ -50,6 +50,8 @@ pub(crate) struct Launcher {
     kind: Kind,
     /// By provider.
     boot_times: BTreeMap<String, SpanRange>,
+    /// With this, the launcher serves every provider and Auto Scaling group, and its machines have no price.
+    pub(crate) common_boot_time: Option<SpanRange>,
     /// The number of machines that each provider has had.
     counts: BTreeMap<String, u32>,
     /// In the order of their launch.
@@ -117,7 +119,10 @@ impl World {
         let mut machines = rpcs::read(state, &ListMachinesRequest {})?.machines;
         let listed_ids: BTreeSet<String> = machines.iter().map(|machine| machine.instance_id.clone()).collect();
         machines.retain(|machine| !self.launcher.live.contains_key(&machine.instance_id));
-        let prices = hourly_prices(state, machines.iter().map(|machine| machine.group.clone()).collect())?;
+        let prices = match self.launcher.common_boot_time {
+            Some(_) => machines.iter().map(|machine| (machine.instance_id.clone(), Dollars::default())).collect(),
+            None => hourly_prices(state, machines.iter().map(|machine| machine.group.clone()).collect())?,
+        };
         let unlisted: Vec<_> = self.launcher.live.extract_if(.., |id, _| !listed_ids.contains(id)).collect();
         for (_, place) in unlisted {
             self.terminate(place);
@@ -132,7 +137,7 @@ impl World {
 
     fn launch(&mut self, machine: Machine, hourly_price: Dollars) -> Result<(), String> {
         let provider = &machine.group;
-        let boot_time = self.launcher.boot_times.get(provider).copied();
+        let boot_time = self.launcher.boot_times.get(provider).copied().or(self.launcher.common_boot_time);
         let SpanRange(shortest, longest) = boot_time.ok_or_else(|| format!("{provider} has no boot time"))?;
         let count = self.launcher.counts.entry(provider.clone()).or_default();
         *count += 1;

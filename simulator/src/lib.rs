@@ -8,6 +8,7 @@
 //!
 //! - [`World`] is all of it: a queue of events, one clock, one generator. [`World::run`] lets time pass.
 //! - [`Plan`] says how large a world is and how bad; [`night`] runs one seed from its faults to the quiet after them.
+//! - [`Account`] is a world without faults, whose operations a test calls one by one.
 //! - [`crowd`] is for benchmarks: very many tasks, and hardly a fault.
 //! - [`shrink`] makes a failing seed smaller; [`campaign()`] runs very many.
 //! - [`Bug`]s can be planted, and [`find_planted`] says how many nights it takes to find each.
@@ -18,6 +19,7 @@
 #![forbid(unsafe_code)]
 #![deny(clippy::float_arithmetic, clippy::disallowed_types, clippy::disallowed_methods)]
 
+mod account;
 mod agent;
 mod applications;
 mod aside;
@@ -59,6 +61,7 @@ mod timers;
 mod unlike;
 mod world;
 
+pub use account::{Account, CallError};
 pub use bugs::Bug;
 pub use campaign::{Campaign, Found, campaign, find_planted, planted};
 pub use checks::services::FiredTimers;

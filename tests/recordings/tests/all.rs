@@ -1,0 +1,4 @@
+//! The crate's tests, as one program.
+#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
+
+mod simulated;
