@@ -18,11 +18,19 @@ pub(crate) fn examine(account: &Account<'_>, report: &mut Report) -> Result<(), 
     for record in restrictions::standing(&account.query) {
         let Some(restriction) = registry.restriction(&record.restriction) else { continue };
         let resource = account.resource(restriction.resource_type, &record.resource, short_name(&record.resource));
-        let cause = format!("AWS refuses a request to {}: {}.", record.operation, record.message.trim_end_matches('.'));
+        let (operation, message) = (&record.operation, record.message.trim_end_matches('.'));
         let fix = match restriction.concerns {
             Concern::Setting => "Correct the request, and then update or replace the resource.",
             Concern::Request => "Correct the request. This finding ends an hour after the last such request.",
+            Concern::Doubt => {
+                let cause = format!("AWS may refuse a request to {operation}: {message}.");
+                let fix =
+                    "Try the request on AWS, because neither a recording nor AWS's documentation confirms this rule.";
+                report.add(REFUSED.hint(resource, cause).fix(fix));
+                continue;
+            }
         };
+        let cause = format!("AWS refuses a request to {operation}: {message}.");
         let symptom = format!("The request fails with `{}`.", record.exception);
         report.add(REFUSED.would_fail(resource, cause).symptom(symptom).fix(fix));
     }

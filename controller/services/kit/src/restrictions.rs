@@ -56,13 +56,16 @@ pub struct Restriction {
     pub stands: fn(&Query<'_>, &str) -> bool,
 }
 
-/// Decides for how long a mistake is reported.
+/// Decides how a mistake is reported, and for how long.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Concern {
     /// The mistake stays in the resource until a later request passes the rule.
     Setting,
     /// A correct request says nothing about the client's other requests, so the mistake is reported for [`PROBLEM_SHOWN_MS`].
     Request,
+    /// The rule is inferred: neither a recording nor AWS's documentation has it. A wrong refusal would break a program that works on
+    /// AWS, so the request succeeds even under `like_aws`, and a hint is reported for [`PROBLEM_SHOWN_MS`].
+    Doubt,
 }
 
 impl Restriction {
@@ -97,13 +100,13 @@ impl Restriction {
         let known: Option<ToleratedRequest> = query.state.document(query.scope, &record.name());
         let is_news = match verdict {
             Ok(()) => known.is_some() && self.concerns == Concern::Setting,
-            Err(error) if query.state.settings().like_aws => return Err(error),
+            Err(error) if query.state.settings().like_aws && self.concerns != Concern::Doubt => return Err(error),
             Err(error) => {
                 record.exception = error.name.as_str().to_owned();
                 record.message = printable(&error.message);
                 known.is_none_or(|known| match self.concerns {
                     Concern::Setting => known.message != record.message,
-                    Concern::Request => known.at + RENEWAL_MS <= query.now,
+                    Concern::Request | Concern::Doubt => known.at + RENEWAL_MS <= query.now,
                 })
             }
         };
