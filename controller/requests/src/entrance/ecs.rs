@@ -36,12 +36,25 @@ pub(super) fn refusal(operation: &str, error: &JsonError, body: &[u8]) -> Option
     }
 }
 
-/// Returns the request with the unknown protocols of its port mappings replaced, or `None` if it has none.
-pub(super) fn correct_protocols(operation: &str, error: &JsonError, body: &[u8]) -> Option<String> {
-    if operation != "RegisterTaskDefinition" || !error.path().to_string().ends_with(".protocol") {
-        return None;
+/// Returns the request with other spellings of values replaced, or `None` if the error isn't about a spelling that ECS accepts.
+pub(super) fn correct_spellings(operation: &str, error: &JsonError, body: &[u8]) -> Option<String> {
+    let request: Value = serde_json::from_slice(body).ok()?;
+    match (operation, error.path().to_string().rsplit_once('.')?) {
+        ("RegisterTaskDefinition", (_, "protocol")) => correct_protocols(request),
+        ("CreateCapacityProvider" | "UpdateCapacityProvider", (_, "monitoring")) => correct_monitoring(request),
+        _ => None,
     }
-    let mut request: Value = serde_json::from_slice(body).ok()?;
+}
+
+/// ECS takes this value in lower case too.
+fn correct_monitoring(mut request: Value) -> Option<String> {
+    let monitoring = request.pointer_mut("/managedInstancesProvider/instanceLaunchTemplate/monitoring")?;
+    *monitoring = monitoring.as_str().filter(|text| ["basic", "detailed"].contains(text))?.to_uppercase().into();
+    Some(request.to_string())
+}
+
+/// ECS takes an unknown protocol of a port mapping for TCP.
+fn correct_protocols(mut request: Value) -> Option<String> {
     let containers = request.get_mut("containerDefinitions")?.as_array_mut()?;
     let mappings = containers.iter_mut().filter_map(|container| container.get_mut("portMappings")?.as_array_mut());
     let mut is_corrected = false;

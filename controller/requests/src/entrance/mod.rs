@@ -56,7 +56,7 @@ pub fn read(
         Ok(request) => request,
         Err(error) => {
             if package == "ecs" {
-                if let Some(corrected) = ecs::correct_protocols(operation, &error, document) {
+                if let Some(corrected) = ecs::correct_spellings(operation, &error, document) {
                     return read(registry, audience, package, operation, corrected.as_bytes());
                 }
                 if let Some(refusal) = ecs::refusal(operation, &error, document) {
