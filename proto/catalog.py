@@ -37,7 +37,7 @@ SERVICES = {
         "secret": "CreateSecret PutSecretValue GetSecretValue DescribeSecret ListSecrets UpdateSecret DeleteSecret "
         "RestoreSecret ListSecretVersionIds UpdateSecretVersionStage TagResource UntagResource GetResourcePolicy "
         "PutResourcePolicy DeleteResourcePolicy RotateSecret CancelRotateSecret ReplicateSecretToRegions "
-        "RemoveRegionsFromReplication GetRandomPassword",
+        "RemoveRegionsFromReplication GetRandomPassword BatchGetSecretValue ValidateResourcePolicy",
     }},
     "logs": {"title": "CloudWatch Logs", "model": ("logs", "2014-03-28"), "rpcs": "Logs", "operations": {
         "log": "CreateLogGroup DeleteLogGroup DescribeLogGroups PutRetentionPolicy DeleteRetentionPolicy "

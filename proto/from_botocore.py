@@ -26,7 +26,7 @@ READS = ("BatchGet", "Describe", "Discover", "Filter", "Get", "List")
 # These are carried out by the leader all the same, as writes are: what they read is with the agents, whose sessions it has.
 LEADERS_READS = {"logs": "DescribeLogGroups DescribeLogStreams DescribeQueries FilterLogEvents GetLogEvents GetQueryResults"}
 # These change nothing, whatever their names say.
-OTHER_READS = {"ecs": "ExecuteCommand", "sts": "AssumeRole",
+OTHER_READS = {"ecs": "ExecuteCommand", "sts": "AssumeRole", "secretsmanager": "ValidateResourcePolicy",
                "logs": "StartLiveTail", "ssm": "StartSession TerminateSession"}
 # Values that AWS documents but botocore's model lacks (for ECS: rule 2.1).
 EXTRA_VALUES = {

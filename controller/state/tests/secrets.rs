@@ -2,6 +2,7 @@
 //! a command a line, and what the stores hold afterwards. The values are sealed elsewhere; here they are just bytes.
 #![allow(clippy::unwrap_used, clippy::panic, clippy::needless_pass_by_value, reason = "tests read better so")]
 
+use drydock_model::error::{AwsError, ExceptionName, Origin};
 use drydock_proto::{secretsmanager as sm, ssm};
 use drydock_state::command::{NewSecretValue, ParameterChange, PutParameter, SCHEMA, SecretChange};
 use drydock_state::query::Query;
@@ -355,5 +356,55 @@ fn a_search_of_all_fields_matches_words_in_any_case() {
         let found =
             Query::new(&world.state, &scope()).list_secrets(&sm::ListSecretsRequest { filters, ..Default::default() });
         assert_eq!(found.unwrap().secret_list.len(), count, "{value}");
+    }
+}
+
+/// Reads a batch as a caller who may not read `app/closed`. Returns a line for each value and each error, and the next token.
+fn batch(state: &State, request: &sm::BatchGetSecretValueRequest) -> Result<(Vec<String>, Option<String>), AwsError> {
+    let authorize = |id: &str| match id.contains("app/closed") {
+        true => Err(AwsError::new(Origin::Aws, ExceptionName::Own("AccessDeniedException"), "No.")),
+        false => Ok(()),
+    };
+    let response = Query::new(state, &scope())
+        .batch_get_secret_value(request, &authorize, &|_, row| Ok(opened(&row.value).into_bytes()))?;
+    let values = response.secret_values.iter().map(|one| format!("{}={}", one.name(), one.secret_string()));
+    let errors = response.errors.iter().map(|one| one.error_code().to_owned());
+    Ok((values.chain(errors).collect(), response.next_token.clone()))
+}
+
+#[test]
+fn a_batch_has_a_value_or_an_error_for_each_secret() {
+    let mut world = World::default();
+    let lines = [
+        "create app/a v1=one",
+        "create app/closed v1=x",
+        "create app/b v1=two",
+        "create app/old v1=x",
+        "create db v1=x",
+    ];
+    for line in lines.into_iter().chain(["delete app/old 7"]) {
+        world.now += 1;
+        world.apply(secret(line));
+    }
+    let secret_id_list = ["app/a", "app/closed", "app/old", "missing"].map(str::to_owned).to_vec();
+    let by_ids = sm::BatchGetSecretValueRequest { secret_id_list, ..Default::default() };
+    let expected = ["app/a=one", "AccessDeniedException", "InvalidRequestException", "ResourceNotFoundException"];
+    assert_eq!(batch(&world.state, &by_ids).unwrap().0, expected);
+
+    let filters =
+        vec![sm::Filter { key: Some(sm::FilterNameStringType::Name.into()), values: vec!["app/".to_owned()] }];
+    let filtered = sm::BatchGetSecretValueRequest { filters, max_results: Some(2), ..Default::default() };
+    let (first, next_token) = batch(&world.state, &filtered).unwrap();
+    assert_eq!(first, ["app/b=two", "AccessDeniedException"]);
+    let second = batch(&world.state, &sm::BatchGetSecretValueRequest { next_token, ..filtered.clone() });
+    assert_eq!(second.unwrap(), (vec!["app/a=one".to_owned()], None));
+
+    for wrong in [
+        sm::BatchGetSecretValueRequest::default(),
+        sm::BatchGetSecretValueRequest { filters: filtered.filters.clone(), ..by_ids.clone() },
+        sm::BatchGetSecretValueRequest { max_results: Some(2), ..by_ids },
+        sm::BatchGetSecretValueRequest { max_results: Some(21), ..filtered },
+    ] {
+        batch(&world.state, &wrong).unwrap_err();
     }
 }

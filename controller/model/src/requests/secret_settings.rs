@@ -22,7 +22,31 @@ const ROTATION_DAYS: std::ops::RangeInclusive<i64> = 1..=1_000;
 /// `MalformedPolicyDocumentException`, `PublicPolicyException`, `InvalidParameterException`.
 pub fn put_resource_policy(request: &sm::PutResourcePolicyRequest) -> Result<(), AwsError> {
     check_length("PolicyName", request.policy_name(), ID_CHARS_MAX)?;
-    check_length("ResourcePolicy", request.resource_policy(), POLICY_CHARS_MAX)?;
+    if is_public(request.resource_policy())? && request.block_public_policy() {
+        let text = "The BlockPublicPolicy parameter is set to true, and the resource policy did not prevent broad access to the secret.";
+        return Err(AwsError::new(Aws, ExceptionName::Own("PublicPolicyException"), text));
+    }
+    Ok(())
+}
+
+/// ValidateResourcePolicy, without a look at the secret.
+///
+/// # Errors
+/// `MalformedPolicyDocumentException`, `InvalidParameterException`.
+pub fn validate_resource_policy(policy: &str) -> Result<sm::ValidateResourcePolicyResponse, AwsError> {
+    let broad_access = is_public(policy)?.then(|| sm::ValidationErrorsEntry {
+        check_name: Some("BlockPublicPolicy".to_owned()),
+        error_message: Some("The resource policy did not prevent broad access to the secret.".to_owned()),
+    });
+    Ok(sm::ValidateResourcePolicyResponse {
+        policy_validation_passed: Some(broad_access.is_none()),
+        validation_errors: Vec::from_iter(broad_access),
+    })
+}
+
+/// Whether a resource policy opens the secret to everybody. It fails for a text that isn't a resource policy.
+fn is_public(policy: &str) -> Result<bool, AwsError> {
+    check_length("ResourcePolicy", policy, POLICY_CHARS_MAX)?;
     let malformed = || {
         AwsError::new(
             Aws,
@@ -30,17 +54,13 @@ pub fn put_resource_policy(request: &sm::PutResourcePolicyRequest) -> Result<(),
             "This resource policy contains a syntax error.",
         )
     };
-    let document = Document::parse(request.resource_policy()).map_err(|_| malformed())?;
+    let document = Document::parse(policy).map_err(|_| malformed())?;
     let statements = document.statements().map_err(|_| malformed())?;
     let is_complete = |statement: &Statement| statement.has(Element::Principal) && statement.effect().is_some();
     if statements.is_empty() || !statements.iter().all(is_complete) {
         return Err(malformed());
     }
-    if request.block_public_policy() && statements.iter().any(Statement::is_open_to_everybody) {
-        let text = "The BlockPublicPolicy parameter is set to true, and the resource policy did not prevent broad access to the secret.";
-        return Err(AwsError::new(Aws, ExceptionName::Own("PublicPolicyException"), text));
-    }
-    Ok(())
+    Ok(statements.iter().any(Statement::is_open_to_everybody))
 }
 
 /// RotateSecret.

@@ -29,6 +29,8 @@ pub const SUFFIX_CHARS: usize = 6;
 const WINDOW_DAYS: (i64, i64, i64) = (30, 7, 30);
 /// The largest page of every list.
 const PAGE_MAX: usize = 100;
+/// Secrets that one BatchGetSecretValue reads. A longer list or a larger page is refused.
+pub const BATCH_MAX: u8 = 20;
 
 /// The staging label of the version that is in use.
 pub const CURRENT: &str = "AWSCURRENT";
@@ -146,6 +148,24 @@ pub fn update_secret(request: &sm::UpdateSecretRequest) -> Result<(), AwsError> 
     check_kind(request.r#type.as_deref())?;
     check_description(request.description.as_deref())?;
     check_token(request.client_request_token.as_deref())
+}
+
+/// BatchGetSecretValue.
+///
+/// # Errors
+/// `InvalidParameterException`, `ValidationException`.
+pub fn batch_get_secret_value(request: &sm::BatchGetSecretValueRequest) -> Result<(), AwsError> {
+    if request.secret_id_list.is_empty() == request.filters.is_empty() {
+        return Err(invalid(Aws, "Either 'SecretIdList' or 'Filters' must be provided, but not both."));
+    }
+    if request.max_results.is_some() && request.filters.is_empty() {
+        return Err(invalid(Aws, "'Filters' must also be specified when 'MaxResults' is provided."));
+    }
+    let is_page_wrong = request.max_results.is_some_and(|size| !(1..=BATCH_MAX.into()).contains(&size));
+    if is_page_wrong || request.secret_id_list.len() > BATCH_MAX.into() {
+        return Err(AwsError::validation(Aws, format!("A batch has 1 to {BATCH_MAX} secrets.")));
+    }
+    Ok(())
 }
 
 fn check_kind(kind: Option<&str>) -> Result<(), AwsError> {

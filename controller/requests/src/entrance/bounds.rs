@@ -27,6 +27,7 @@ pub(super) const SECRETS_MANAGER: &[Bounds] = &[
     ("removeFromVersionId", 32, 64),
     ("rotationToken", 36, 256),
     ("secretId", 1, 2_048),
+    ("secretIdList", 1, 20),
     // One that is too long would be in the text.
     ("secretString", 1, usize::MAX),
     ("versionId", 32, 64),

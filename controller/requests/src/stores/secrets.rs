@@ -57,7 +57,11 @@ fn check_id(request: &Request) -> Result<(), AwsError> {
         Request::UntagResource(request) => request.secret_id(),
         Request::UpdateSecret(request) => request.secret_id(),
         Request::UpdateSecretVersionStage(request) => request.secret_id(),
-        Request::CreateSecret(_) | Request::GetRandomPassword(_) | Request::ListSecrets(_) => return Ok(()),
+        Request::ValidateResourcePolicy(request) => request.secret_id(),
+        Request::BatchGetSecretValue(_)
+        | Request::CreateSecret(_)
+        | Request::GetRandomPassword(_)
+        | Request::ListSecrets(_) => return Ok(()),
     })
 }
 
@@ -200,7 +204,7 @@ fn done(state: &State, scope: &Scope, request: &Request) -> Result<Response, Aws
     })
 }
 
-/// The answer to a read.
+/// The answer to a read, except BatchGetSecretValue, whose response depends on the caller.
 ///
 /// # Errors
 /// Secrets Manager's exception; or it is a write.
@@ -216,6 +220,9 @@ pub fn read(vault: &dyn Keyring, state: &State, scope: &Scope, request: &Request
             query.list_secret_version_ids(r).map(|a| Response::ListSecretVersionIds(Box::new(a)))
         }
         Request::GetResourcePolicy(r) => query.get_resource_policy(r).map(|a| Response::GetResourcePolicy(Box::new(a))),
+        Request::ValidateResourcePolicy(r) => {
+            query.validate_resource_policy(r).map(|a| Response::ValidateResourcePolicy(Box::new(a)))
+        }
         write => Err(unexpected(write.operation())),
     }
 }

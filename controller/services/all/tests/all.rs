@@ -21,6 +21,7 @@ mod pipelines;
 mod registries;
 mod replay;
 mod restrictions;
+mod secret_rules;
 mod stacks;
 mod stores;
 mod stream_triggers;

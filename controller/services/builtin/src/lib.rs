@@ -2,6 +2,7 @@
 //! the groups of CloudWatch Logs.
 
 mod authorization;
+pub mod secret_rules;
 pub mod session_target;
 mod stored;
 mod tagged;
@@ -10,6 +11,7 @@ use drydock_kit::{SCHEMA_CALLS, Service};
 
 /// The built-in APIs. Their writes are commands of the log, so this service has no operations.
 pub static SERVICE: Service = Service {
+    restrictions: &[&secret_rules::ROTATION_FUNCTION, &secret_rules::TOKEN],
     stored: stored::KINDS,
     stored_in_tasks: stored::IN_TASKS,
     taggable: tagged::TAGGABLE,

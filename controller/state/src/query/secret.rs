@@ -6,6 +6,7 @@ use drydock_model::arn::Scope;
 use drydock_model::error::Origin;
 use drydock_model::error::Origin::Aws;
 use drydock_model::error::{AwsError, ExceptionName};
+use drydock_model::requests::secret_settings;
 use drydock_model::requests::secrets::{self as requests, CURRENT, page};
 use drydock_proto::secretsmanager::{self as sm, FilterNameStringType as Filtered, SortOrderType};
 
@@ -129,6 +130,67 @@ impl<'a> Query<'a> {
             version_stages: stages(version),
             created_date: Some(timestamp(version.created_at)),
         })
+    }
+
+    /// BatchGetSecretValue. `authorize` decides about each secret by its id, and a secret that can't be read fails only its own entry.
+    ///
+    /// # Errors
+    /// `InvalidParameterException`, `ValidationException`, `InvalidNextTokenException`.
+    pub fn batch_get_secret_value(
+        &self,
+        request: &sm::BatchGetSecretValueRequest,
+        authorize: &dyn Fn(&str) -> Result<(), AwsError>,
+        open: OpenSecret<'_>,
+    ) -> Result<sm::BatchGetSecretValueResponse, AwsError> {
+        requests::batch_get_secret_value(request)?;
+        let mut response = sm::BatchGetSecretValueResponse::default();
+        let ids = if request.filters.is_empty() {
+            request.secret_id_list.clone()
+        } else {
+            let listed = self.list_secrets(&sm::ListSecretsRequest {
+                filters: request.filters.clone(),
+                max_results: request.max_results.or(Some(requests::BATCH_MAX.into())),
+                next_token: request.next_token.clone(),
+                ..sm::ListSecretsRequest::default()
+            })?;
+            response.next_token = listed.next_token;
+            listed.secret_list.into_iter().filter_map(|secret| secret.arn).collect()
+        };
+        for id in ids {
+            let single = sm::GetSecretValueRequest { secret_id: Some(id), ..sm::GetSecretValueRequest::default() };
+            let allowed = requests::check_id(single.secret_id()).and_then(|()| authorize(single.secret_id()));
+            match allowed.and_then(|()| self.get_secret_value(&single, open)) {
+                Ok(value) => response.secret_values.push(sm::SecretValueEntry {
+                    arn: value.arn,
+                    name: value.name,
+                    version_id: value.version_id,
+                    secret_binary: value.secret_binary,
+                    secret_string: value.secret_string,
+                    version_stages: value.version_stages,
+                    created_date: value.created_date,
+                }),
+                Err(error) => response.errors.push(sm::ApiErrorType {
+                    secret_id: single.secret_id,
+                    error_code: Some(error.name.as_str().to_owned()),
+                    message: Some(error.message),
+                }),
+            }
+        }
+        Ok(response)
+    }
+
+    /// ValidateResourcePolicy.
+    ///
+    /// # Errors
+    /// `ResourceNotFoundException`, `MalformedPolicyDocumentException`, `InvalidParameterException`.
+    pub fn validate_resource_policy(
+        &self,
+        request: &sm::ValidateResourcePolicyRequest,
+    ) -> Result<sm::ValidateResourcePolicyResponse, AwsError> {
+        if let Some(id) = &request.secret_id {
+            self.state.secret_by_id(self.scope, id)?;
+        }
+        secret_settings::validate_resource_policy(request.resource_policy())
     }
 
     /// DescribeSecret: also of one that is scheduled for deletion.

@@ -72,6 +72,7 @@ const OTHER_FIELDS: &[(&str, &str)] = &[
     ("logs:PutAccountPolicy policyDocument", "it masks, indexes or forwards events"),
     ("logs:PutDataProtectionPolicy policyDocument", "it masks events"),
     ("logs:PutIndexPolicy policyDocument", "it indexes events"),
+    ("secretsmanager:ValidateResourcePolicy ResourcePolicy", "it stores no policy"),
     ("sns:CreateTopic DataProtectionPolicy", "it masks messages"),
     ("sns:PutDataProtectionPolicy DataProtectionPolicy", "it masks messages"),
 ];

@@ -6,7 +6,7 @@ mod passed_roles;
 mod systems_manager;
 
 use drydock_kit::authorization::Source::{Custom, Names};
-use drydock_kit::authorization::{ApiRequest, ArnForm, Authorization, on};
+use drydock_kit::authorization::{ApiRequest, ArnForm, Authorization, Permission, on};
 
 pub(crate) const APIS: &[Authorization] = &[ecs::API, logs::API, systems_manager::API, SECRETS_MANAGER, STS];
 
@@ -16,7 +16,21 @@ const SECRETS_MANAGER: Authorization = Authorization {
             request.copy_keys(&[("secretsmanager:VersionId", "VersionId")], &mut permission.keys);
         }
     },
-    ..Authorization::new("secretsmanager", &[on("GetRandomPassword ListSecrets", &[]), on("*", &[Custom(secrets)])])
+    parts: |request| {
+        let second = match request.operation {
+            "BatchGetSecretValue" if request.fields["Filters"].as_array().is_some_and(|all| !all.is_empty()) => {
+                "ListSecrets"
+            }
+            "ValidateResourcePolicy" => "PutResourcePolicy",
+            _ => return Vec::new(),
+        };
+        let of = |operation| Permission::of(request.state, request.scope, "secretsmanager", operation, request.fields);
+        vec![of(request.operation), of(second)]
+    },
+    ..Authorization::new(
+        "secretsmanager",
+        &[on("BatchGetSecretValue GetRandomPassword ListSecrets", &[]), on("*", &[Custom(secrets)])],
+    )
 };
 
 const STS: Authorization = Authorization {
@@ -43,5 +57,5 @@ fn secrets(request: &ApiRequest<'_>) -> Vec<String> {
         Err(_) if id.starts_with("arn:") => request.arn("", id),
         Err(_) => request.arn("secret:", &format!("{id}-??????")),
     };
-    request.texts("SecretId SecretIdList Name").map(arn).collect()
+    request.texts("SecretId Name").map(arn).collect()
 }
