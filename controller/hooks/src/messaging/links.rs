@@ -3,6 +3,7 @@
 use axum::routing::MethodFilter;
 use drydock_kit::Origin::{self, Aws};
 use drydock_kit::refused;
+use drydock_messaging::LINK_PATH;
 use drydock_model::arn::{Scope, is_region_name};
 use drydock_requests::Request;
 use drydock_services::ALL;
@@ -13,7 +14,7 @@ use serde_json::json;
 
 use crate::host::caller::Caller;
 use crate::host::errors::{ApiError, UPGRADE_FIRST};
-use crate::{Host, Link, LinkResponse};
+use crate::{Hooks, Host, Link, LinkResponse};
 
 /// The resource of a link, as the only field of a request.
 #[derive(Serialize)]
@@ -33,13 +34,21 @@ struct LinkRequest {
     drydock_by_link: bool,
 }
 
-pub(super) fn link() -> Link {
-    Link {
-        package: "sns",
-        method: MethodFilter::GET,
-        route: drydock_messaging::LINK_PATH.to_owned(),
-        body_bytes_max: 0,
+/// Adds the route of the links without a slash before their query, which stored messages and subscribers may still have.
+pub(crate) struct FormerLinks;
+
+impl Hooks for FormerLinks {
+    fn packages(&self) -> &'static [&'static str] {
+        &[]
     }
+
+    fn link(&self) -> Option<Link> {
+        Some(Link { route: LINK_PATH.to_owned(), ..link() })
+    }
+}
+
+pub(super) fn link() -> Link {
+    Link { package: "sns", method: MethodFilter::GET, route: format!("{LINK_PATH}/"), body_bytes_max: 0 }
 }
 
 pub(super) async fn follow(host: &dyn Host, uri: &Uri) -> Result<LinkResponse, ApiError> {

@@ -5,14 +5,17 @@ mod links;
 mod polls;
 
 use drydock_kit::Origin::Gap;
-use drydock_kit::proto::recorded::WriteResourceRequest;
+use drydock_kit::proto::recorded::{self, WriteResourceRequest};
 use drydock_kit::table::Members;
 use drydock_messaging::{DENIED_ENDPOINTS, ORIGIN};
+use drydock_model::arn::Scope;
 use drydock_model::error::{AwsError, ExceptionName};
-use drydock_requests::Request;
+use drydock_requests::{Request, Response};
 use drydock_services::ALL;
+use drydock_state::State;
 use drydock_state::command::SCHEMA_STRICTER;
 use http::Uri;
+pub(crate) use links::FormerLinks;
 use polls::Polls;
 use serde_json::{Value, json};
 use tokio::sync::Semaphore;
@@ -77,6 +80,18 @@ impl Hooks for Messaging {
         }
         let last_part = super::parts::in_parts(host, restricted.as_ref().unwrap_or(request), caller).await?;
         Ok(last_part.or(restricted))
+    }
+
+    fn read(&self, host: &dyn Host, state: &State, scope: &Scope, request: &Request) -> Result<Response, ApiError> {
+        let mut response = host.read_state(state, scope, request)?;
+        if matches!(request.name(), ("sns", "ListSubscriptions" | "ListSubscriptionsByTopic"))
+            && let Some(answer) = response.message_mut::<recorded::Answer>()
+        {
+            let mut listed = fields(&answer.json)?;
+            drydock_messaging::hide_pending_arns(&mut listed);
+            answer.json = Value::Object(listed).to_string();
+        }
+        Ok(response)
     }
 
     fn link(&self) -> Option<Link> {

@@ -272,6 +272,7 @@ pub(super) fn inherit(request: &mut Request, header: Option<&str>) {
     let Some((write, header)) = request.message_mut::<WriteResourceRequest>().zip(header) else { return };
     let (name, value) = match &*write.operation {
         "StartExecution" | "StartSyncExecution" => ("traceHeader", header.into()),
+        "Publish" | "PublishBatch" => (drydock_messaging::TRACE_HEADER, header.into()),
         "PutEvents" => ("TraceHeader", header.into()),
         "SendMessage" | "SendMessageBatch" => {
             ("MessageSystemAttributes", json!({ "AWSTraceHeader": { "DataType": "String", "StringValue": header } }))

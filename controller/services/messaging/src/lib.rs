@@ -25,6 +25,7 @@ use proto::state::{
     QueuedMessage, RequestPart, SubscriptionConfirmation, SubscriptionLosses,
 };
 use serde_json::Value;
+pub use sns::subscriptions::hide_pending_arns;
 pub use sqs::{Availability, Receive};
 
 /// SQS and SNS.
@@ -53,9 +54,13 @@ pub static SERVICE: Service = Service {
         &sqs::refusals::FIFO_BATCH,
         &sqs::refusals::POLICY,
         &sqs::refusals::PURGE,
+        &sns::refusals::ARN,
         &sns::refusals::DEAD_LETTERS,
+        // AWS reports a wrong message before a missing id.
+        &sns::refusals::MESSAGE,
         &sns::refusals::FIFO_BATCH,
         &sns::refusals::POLICY,
+        &sns::refusals::SUBSCRIPTION,
         &sns::refusals::TAGS,
     ],
     resource_types: &[resource_types::TYPES],
@@ -71,9 +76,11 @@ pub const QUEUE_KIND: &str = QueueContents::KIND;
 pub const ORIGIN: &str = "DrydockOrigin";
 /// The field of a Publish in which the leader names the queues and functions whose policies refuse the topic.
 pub const DENIED_ENDPOINTS: &str = "DrydockDeniedEndpoints";
+/// The field of a Publish in which a controller passes on the request's `X-Amzn-Trace-Id`.
+pub const TRACE_HEADER: &str = "DrydockTraceHeader";
 /// The field that marks a ConfirmSubscription or Unsubscribe that came by a link, without credentials.
 pub const BY_LINK: &str = "DrydockByLink";
-/// The path of these links.
+/// The path of these links. Newer links have a slash after it.
 pub const LINK_PATH: &str = "/_drydock/sns";
 
 /// Renders JSON in an order that no setting of a library changes.

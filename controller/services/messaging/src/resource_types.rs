@@ -69,7 +69,9 @@ pub(crate) const TYPES: &[ResourceType] = &EXCEPTIONS.with_types([
         |run| set_policy(run, "Topics", run.get("TopicArn"), ""),
     )
     .modifier(),
-    ResourceType::new("AWS::SNS::Subscription", put_subscription, |run| unsubscribe(run, &run.id().into())).modifier(),
+    ResourceType::new("AWS::SNS::Subscription", put_subscription, |run| unsubscribe(run, &run.id().into()))
+        .defaults(|_| json!({ "RawMessageDelivery": false }))
+        .modifier(),
 ]);
 
 /// The attributes that have changed, as text. A dropped attribute is empty, for which the service restores its default.

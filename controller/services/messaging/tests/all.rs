@@ -4,6 +4,7 @@
 mod fifo;
 mod queues;
 mod redrive;
+mod topic_requests;
 mod topics;
 
 use drydock_world::{World, ask, done, text};

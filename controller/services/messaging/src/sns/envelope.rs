@@ -3,7 +3,7 @@
 use drydock_kit::outbox::HttpDelivery;
 use drydock_kit::table::Members;
 use drydock_kit::table::rows::set;
-use drydock_kit::{Apply, timestamp};
+use drydock_kit::{Apply, SCHEMA_FAIR_STORES, timestamp};
 use serde_json::{Value, json};
 
 use super::publish::Publication;
@@ -17,6 +17,14 @@ use crate::{LINK_PATH, name_in, ordered, storage};
 const SIGNATURE: &str = "dW5zaWduZWQ=";
 /// The origin of the links in a queue's messages. As on AWS, these links can't end the subscription.
 const DEFAULT_ORIGIN: &str = "http://localhost:4566";
+/// The certificate's file is named as on AWS, but doesn't exist.
+const CERTIFICATE: &str = "SimpleNotificationService-00000000000000000000000000000000.pem";
+
+/// A link that stands for a request. As on AWS, the query follows a slash.
+fn link(apply: &Apply<'_>, origin: &str, query: &str) -> String {
+    let slash = if apply.schema >= SCHEMA_FAIR_STORES { "/" } else { "" };
+    format!("{origin}{LINK_PATH}{slash}?{query}")
+}
 
 /// Adds the fields that all documents have.
 fn document(apply: &Apply<'_>, topic: &Topic, origin: &str, fields: Value) -> String {
@@ -25,8 +33,14 @@ fn document(apply: &Apply<'_>, topic: &Topic, origin: &str, fields: Value) -> St
     let mut fields = set(fields);
     fields.extend(set(json!({ "TopicArn": topic.arn(), "Timestamp": time })));
     if !topic.is_fifo() {
-        let certificate = format!("{origin}{LINK_PATH}/unsigned.pem");
-        fields.extend(set(json!({ "SignatureVersion": "1", "Signature": SIGNATURE, "SigningCertURL": certificate })));
+        let (version, file) = match topic.attribute("SignatureVersion") {
+            _ if apply.schema < SCHEMA_FAIR_STORES => ("1", "unsigned.pem"),
+            "2" => ("2", CERTIFICATE),
+            _ => ("1", CERTIFICATE),
+        };
+        let certificate = format!("{origin}{LINK_PATH}/{file}");
+        fields
+            .extend(set(json!({ "SignatureVersion": version, "Signature": SIGNATURE, "SigningCertURL": certificate })));
     }
     ordered(fields.into())
 }
@@ -47,7 +61,7 @@ pub(super) fn notification(apply: &Apply<'_>, topic: &Topic, to: &Subscription, 
         "SequenceNumber": topic.is_fifo().then(|| storage::sequence_number(message.sequence)),
         "Subject": message.subject,
         "Message": text,
-        "UnsubscribeURL": format!("{origin}{LINK_PATH}?Action=Unsubscribe&SubscriptionArn={}", to.arn()),
+        "UnsubscribeURL": link(apply, &origin, &format!("Action=Unsubscribe&SubscriptionArn={}", to.arn())),
         "MessageAttributes": (!attributes.is_empty()).then_some(attributes),
     });
     document(apply, topic, &origin, fields)
@@ -102,7 +116,7 @@ pub(super) fn confirmation_request(
         "You have chosen to subscribe to the topic {arn}.\nTo confirm the subscription, visit the SubscribeURL included in this \
          message."
     );
-    let link = format!("{origin}{LINK_PATH}?Action=ConfirmSubscription&TopicArn={arn}&Token={token}");
-    let fields = json!({ "Type": kind, "MessageId": id, "Token": token, "Message": text, "SubscribeURL": link });
+    let url = link(apply, origin, &format!("Action=ConfirmSubscription&TopicArn={arn}&Token={token}"));
+    let fields = json!({ "Type": kind, "MessageId": id, "Token": token, "Message": text, "SubscribeURL": url });
     request(topic, to, kind, &id, document(apply, topic, origin, fields))
 }

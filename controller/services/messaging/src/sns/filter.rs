@@ -9,7 +9,8 @@ use super::invalid;
 use crate::payload::Attributes;
 
 const KEYS_MAX: usize = 5;
-const COMBINATIONS_MAX: usize = 150;
+pub(super) const COMBINATIONS_MAX: usize = 150;
+pub(super) const TOO_COMPLEX: &str = "FilterPolicy: Filter policy is too complex";
 
 pub(super) struct Filter {
     pub(super) pattern: Pattern,
@@ -33,7 +34,7 @@ impl Filter {
         } else if size.fields > KEYS_MAX {
             Err(invalid(Aws, format!("FilterPolicy: Filter policy can not have more than {KEYS_MAX} keys")))
         } else if size.combinations > COMBINATIONS_MAX {
-            Err(invalid(Aws, "FilterPolicy: Filter policy is too complex"))
+            Err(invalid(Aws, TOO_COMPLEX))
         } else {
             Ok((size.fields > 0).then_some(Self { pattern, is_of_body }))
         }
@@ -46,6 +47,18 @@ impl Filter {
             _ => self,
         }
     }
+}
+
+/// The combinations of a policy as AWS counts them: the values of a field count once for each level of its nesting, from 1 on.
+pub(super) fn weighted_combinations(policy: &Value, level: usize) -> usize {
+    let fields = policy.as_object().into_iter().flatten().map(|(name, field)| match field {
+        Value::Array(choices) if name == "$or" => {
+            choices.iter().map(|choice| weighted_combinations(choice, level)).fold(0, usize::saturating_add)
+        }
+        Value::Array(values) => values.len() * level,
+        nested => weighted_combinations(nested, level + 1),
+    });
+    fields.fold(1, usize::saturating_mul)
 }
 
 /// Attributes as a flat document. Binary attributes are left out.

@@ -2,15 +2,17 @@
 
 mod envelope;
 mod filter;
+mod permissions;
 mod publish;
 pub(crate) mod refusals;
 mod retries;
+mod screen;
 pub(crate) mod subscriptions;
 mod topics;
 
 use drydock_kit::Origin;
 use drydock_kit::table::{By, Does, Endpoint, Kind, Members, Operation, Pages, Records, Table, Tagging};
-use drydock_kit::{AwsError, Protocol, SCHEMA_KEPT_DATA, refused};
+use drydock_kit::{AwsError, Protocol, SCHEMA_FAIR_STORES, SCHEMA_KEPT_DATA, refused};
 use serde_json::{Value, json};
 
 use crate::ordered;
@@ -76,7 +78,8 @@ pub(crate) static TABLE: Table = Table {
     ],
     operations: &[
         Operation::new("CreateTopic", Does::Ensure, TOPIC, r#"{ "TopicArn": "{TopicArn}" }"#)
-            .prepared(topics::check_new),
+            .prepared(topics::check_new)
+            .on_leader(screen::new_topic),
         Operation::new("GetTopicAttributes", Does::Answer(topics::attributes), TOPIC, "{}"),
         Operation::new("SetTopicAttributes", Does::Change, TOPIC, "{}")
             .sets(ONE_ATTRIBUTE)
@@ -85,18 +88,26 @@ pub(crate) static TABLE: Table = Table {
         Operation::new("ListTopics", Does::List, TOPIC, r#"{ "Topics": [{ "TopicArn": "{TopicArn}" }] }"#),
         Operation::new("Subscribe", Does::Apply(subscriptions::subscribe), SUBSCRIPTION, SUBSCRIPTION_ARN)
             .formerly(Some(Does::Ensure))
-            .forgets(&["ReturnSubscriptionArn"]),
+            .on_leader(screen::new_subscription),
         Operation::new("GetSubscriptionAttributes", Does::Answer(subscriptions::attributes), SUBSCRIPTION, "{}"),
         Operation::new("SetSubscriptionAttributes", Does::Change, SUBSCRIPTION, "{}")
             .sets(ONE_ATTRIBUTE)
-            .prepared(subscriptions::check_change),
+            .prepared(subscriptions::check_change)
+            .on_leader(screen::changed_subscription),
         Operation::new("Unsubscribe", Does::Apply(subscriptions::unsubscribe), SUBSCRIPTION, "{}")
             .formerly(Some(Does::Forget)),
         Operation::new("ListSubscriptions", Does::List, SUBSCRIPTION, SUBSCRIPTIONS),
         Operation::new("ListSubscriptionsByTopic", Does::List, SUBSCRIPTION, SUBSCRIPTIONS).by(&[By::Owner]),
-        Operation::added("ConfirmSubscription", Does::Apply(subscriptions::confirm), SUBSCRIPTION, "{}"),
-        Operation::added("Publish", Does::Apply(publish::one), TOPIC, "{}"),
-        Operation::added("PublishBatch", Does::Apply(publish::batch), TOPIC, "{}"),
+        Operation::added("ConfirmSubscription", Does::Apply(subscriptions::confirm), SUBSCRIPTION, "{}")
+            .on_leader(screen::confirmation),
+        Operation::added("Publish", Does::Apply(publish::one), TOPIC, "{}").on_leader(screen::message),
+        Operation::added("PublishBatch", Does::Apply(publish::batch), TOPIC, "{}").on_leader(screen::message_batch),
+        Operation::added("AddPermission", Does::Apply(permissions::add), TOPIC, "{}")
+            .since(SCHEMA_FAIR_STORES, None)
+            .on_leader(screen::new_permission),
+        Operation::added("RemovePermission", Does::Apply(permissions::remove), TOPIC, "{}")
+            .since(SCHEMA_FAIR_STORES, None)
+            .on_leader(screen::removed_permission),
         Operation::added("PutDataProtectionPolicy", Does::Change, TOPIC, "{}")
             .since(SCHEMA_KEPT_DATA, None)
             .prepared(topics::check_protection),

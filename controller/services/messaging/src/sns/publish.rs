@@ -9,7 +9,7 @@ use drydock_kit::Origin::{self, Aws, Gap};
 use drydock_kit::table::rows::{set, text};
 use drydock_kit::table::template::texts;
 use drydock_kit::table::{Answered, Members, write_by_name};
-use drydock_kit::{Apply, AwsError, SCHEMA_KEPT_DATA, Scope, functions, outbox, refused};
+use drydock_kit::{Apply, AwsError, SCHEMA_FAIR_STORES, SCHEMA_KEPT_DATA, Scope, functions, outbox, refused};
 use serde_json::{Value, json};
 
 use super::filter::{self, Filter};
@@ -20,7 +20,7 @@ use crate::payload::{self, Attributes};
 use crate::proto::state::{MessagePayload, MessageToken, SubscriptionLosses};
 use crate::sqs::send::Outgoing;
 use crate::sqs::store::Queue;
-use crate::{DENIED_ENDPOINTS, batch, non_empty, storage};
+use crate::{DENIED_ENDPOINTS, TRACE_HEADER, batch, non_empty, storage};
 
 pub(super) const LACKS_GROUP: &str = "The MessageGroupId parameter is required for FIFO topics";
 pub(super) const LACKS_DEDUPLICATION: &str =
@@ -91,7 +91,7 @@ impl<'a> Publication<'a> {
     }
 }
 
-fn structure(message: &str) -> Result<Members, AwsError> {
+pub(super) fn structure(message: &str) -> Result<Members, AwsError> {
     match serde_json::from_str::<Members>(message) {
         Ok(texts) if texts.get("default").is_some_and(Value::is_string) => Ok(texts),
         Ok(_) => Err(invalid(Aws, "Message Structure - No default entry in JSON message body")),
@@ -136,6 +136,8 @@ struct FanOut {
     subscriptions: Vec<(Subscription, Option<Filter>)>,
     /// See [`DENIED_ENDPOINTS`].
     denied: BTreeSet<String>,
+    /// The request's trace, which the copies in queues continue.
+    trace_header: String,
     /// The part of [`WORK_BYTES_MAX`] that the request has used.
     work: u64,
 }
@@ -158,7 +160,8 @@ impl FanOut {
         let subscriptions = active.filter_map(with_filter).collect();
         let denied = request.get(DENIED_ENDPOINTS).filter(|_| apply.state.settings().like_aws);
         let denied = texts(denied).into_iter().map(str::to_owned).collect();
-        Ok(Self { topic, subscriptions, denied, work: 0 })
+        let trace_header = if apply.schema >= SCHEMA_FAIR_STORES { text(request, TRACE_HEADER) } else { "" }.to_owned();
+        Ok(Self { topic, subscriptions, denied, trace_header, work: 0 })
     }
 
     fn publish(&mut self, apply: &mut Apply<'_>, mut message: Publication<'_>) -> Answered {
@@ -231,13 +234,14 @@ impl FanOut {
             }
             let body = envelope::notification(apply, &self.topic, to, message);
             let attributes = if to.is_raw() { attributes.clone() } else { Attributes::new() };
-            let payload = MessagePayload { body, attributes, trace_header: String::new() };
+            let payload = MessagePayload { body, attributes, trace_header: self.trace_header.clone() };
             spend(payload.size())?;
             copies.push((at, payload));
         }
         let total = |is_http: bool| {
             let chosen = copies.iter().filter(|(at, _)| self.subscriptions[*at].0.is_http() == is_http);
-            chosen.fold((0, 0), |(count, bytes), (_, payload)| (count + 1, bytes + payload.size()))
+            let sizes = chosen.map(|(_, payload)| payload.size() + payload.trace_header.len() as u64);
+            sizes.fold((0, 0), |(count, bytes), size| (count + 1, bytes + size))
         };
         let ((messages, queued_bytes), (requests, request_bytes)) = (total(false), total(true));
         if !storage::has_room(apply.state, messages + u64::from(self.topic.is_fifo()), queued_bytes) {
@@ -287,6 +291,10 @@ fn enqueue(
         let scope = Scope { region, account: apply.scope.account.clone() };
         if let Some(mut queue) = Queue::with_arn(apply.state, &scope, apply.now, &arn) {
             outgoing.deduplication_id = message.deduplication_id.as_deref().filter(|_| queue.is_fifo());
+            // A FIFO topic's groups are for FIFO queues. Only a standard topic passes its groups to standard queues.
+            let drops_group =
+                message.deduplication_id.is_some() && !queue.is_fifo() && apply.schema >= SCHEMA_FAIR_STORES;
+            outgoing.group = message.group.filter(|_| !drops_group);
             if queue.send(apply, &outgoing).is_ok() {
                 return;
             }

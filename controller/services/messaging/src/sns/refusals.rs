@@ -5,14 +5,34 @@ use std::collections::BTreeMap;
 use drydock_kit::Origin::Aws;
 use drydock_kit::policies::{Grammar, PolicyRule, text_at};
 use drydock_kit::resources::{items, text};
-use drydock_kit::table::Records;
-use drydock_kit::{AwsError, Concern, Query, Restriction, policy_restriction};
+use drydock_kit::table::{Members, Records, template};
+use drydock_kit::{AwsError, Concern, Query, Restriction, policy_restriction, refused};
 use serde_json::Value;
 
 use super::topics::Topic;
-use super::{TABLE, TOPIC, invalid, publish};
-use crate::name_in;
+use super::{TABLE, TOPIC, filter, invalid, publish, screen};
+use crate::{batch, name_in};
 
+/// The table takes a bare name, and the ARN of another region, for the local resource of that name.
+pub(crate) static ARN: Restriction = Restriction {
+    stands: |_, _| true,
+    ..rule(
+        "sns-arn",
+        &[
+            "sns:DeleteTopic",
+            "sns:GetSubscriptionAttributes",
+            "sns:GetTopicAttributes",
+            "sns:ListSubscriptionsByTopic",
+            "sns:SetSubscriptionAttributes",
+            "sns:SetTopicAttributes",
+            "sns:Unsubscribe",
+        ],
+        arn,
+    )
+};
+pub(crate) static MESSAGE: Restriction = rule("sns-message", &["sns:Publish", "sns:PublishBatch"], messages);
+pub(crate) static SUBSCRIPTION: Restriction =
+    rule("sns-subscription", &["sns:Subscribe", "sns:SetSubscriptionAttributes"], subscription);
 pub(crate) static FIFO_BATCH: Restriction = rule("sns-fifo-batch", &["sns:PublishBatch"], fifo_batch);
 pub(crate) static TAGS: Restriction = rule("sns-tags", &["sns:CreateTopic", "sns:TagResource"], tags);
 pub(crate) static DEAD_LETTERS: Restriction =
@@ -49,8 +69,9 @@ const fn rule(
 }
 
 fn topic_arn(query: &Query<'_>, request: &Value) -> Option<String> {
-    let of_subscription = request["SubscriptionArn"].as_str().and_then(|arn| Some(arn.rsplit_once(':')?.0));
-    let named = ["TopicArn", "ResourceArn", "Name"]
+    let of_subscription =
+        request["SubscriptionArn"].as_str().map(|arn| arn.rsplit_once(':').map_or(arn, |(topic, _)| topic));
+    let named = ["TopicArn", "TargetArn", "ResourceArn", "Name"]
         .into_iter()
         .find_map(|field| request[field].as_str())
         .or(of_subscription)?;
@@ -64,6 +85,62 @@ fn topic_arn(query: &Query<'_>, request: &Value) -> Option<String> {
     ))
 }
 
+fn arn(query: &Query<'_>, request: &Value) -> Result<(), AwsError> {
+    if let Some(arn) = request["TopicArn"].as_str() {
+        return screen::check_arn(query.scope, "TopicArn", arn);
+    }
+    let Some(arn) = request["SubscriptionArn"].as_str() else { return Ok(()) };
+    if arn.split(':').count() == screen::ARN_PARTS {
+        return Err(invalid(Aws, "SubscriptionId"));
+    }
+    screen::check_arn(query.scope, "SubscriptionArn", arn)
+}
+
+/// The entries of a batch. There are none if the batch as a whole is wrong, because AWS reports that first.
+fn entries(request: &Value) -> Vec<&Members> {
+    request.as_object().and_then(|request| batch::SNS.entries(request).ok()).unwrap_or_default()
+}
+
+/// An attribute's type needs a label after its dot. An entry with a wrong attribute or structure fails the whole batch.
+fn messages(_: &Query<'_>, request: &Value) -> Result<(), AwsError> {
+    let entries = entries(request);
+    for entry in &entries {
+        screen::check_message_attributes(entry)?;
+        if template::text(entry, "MessageStructure") == "json" {
+            publish::structure(template::text(entry, "Message"))?;
+        }
+    }
+    let messages = entries.into_iter().chain(request.as_object());
+    let mut attributes = messages.filter_map(|message| message.get("MessageAttributes")?.as_object()).flatten();
+    let lacks_label =
+        |attribute: &Value| matches!(attribute["DataType"].as_str(), Some("String." | "Number." | "Binary."));
+    let wrong = attributes.find(|(_, attribute)| lacks_label(attribute));
+    wrong.map_or(Ok(()), |(name, _)| Err(screen::invalid_attribute(screen::unknown_type(name))))
+}
+
+/// The value that Subscribe or SetSubscriptionAttributes gives to an attribute.
+fn attribute<'a>(request: &'a Value, name: &str) -> Option<&'a str> {
+    let value =
+        if request["AttributeName"] == name { &request["AttributeValue"] } else { &request["Attributes"][name] };
+    value.as_str()
+}
+
+fn subscription(_: &Query<'_>, request: &Value) -> Result<(), AwsError> {
+    let endpoint = text(&request["Endpoint"]);
+    if request["Protocol"] == "sms" && !screen::is_phone_number(&endpoint) {
+        return Err(refused(Aws, TABLE.invalid, format!("Invalid SMS endpoint: {endpoint}")));
+    }
+    let policy = attribute(request, "FilterPolicy").and_then(|policy| policy.parse::<Value>().ok());
+    let error = if attribute(request, "RawMessageDelivery") == Some("") {
+        screen::not_a_boolean("RawMessageDelivery", "")
+    } else if policy.is_some_and(|policy| filter::weighted_combinations(&policy, 1) > filter::COMBINATIONS_MAX) {
+        invalid(Aws, filter::TOO_COMPLEX)
+    } else {
+        return Ok(());
+    };
+    Err(if request["AttributeName"].is_null() { screen::among_attributes(error) } else { error })
+}
+
 /// An entry that lacks one of a FIFO topic's ids fails the whole batch.
 fn fifo_batch(query: &Query<'_>, request: &Value) -> Result<(), AwsError> {
     let Some(topic) = Topic::open(query.state, query.scope, &text(&request["TopicArn"])).ok().filter(Topic::is_fifo)
@@ -71,11 +148,11 @@ fn fifo_batch(query: &Query<'_>, request: &Value) -> Result<(), AwsError> {
         return Ok(());
     };
     let has_own_ids = topic.attribute("ContentBasedDeduplication").eq_ignore_ascii_case("true");
-    for entry in items(&request["PublishBatchRequestEntries"]) {
-        if entry["MessageGroupId"].is_null() {
+    for entry in entries(request) {
+        if !entry.contains_key("MessageGroupId") {
             return Err(invalid(Aws, publish::LACKS_GROUP));
         }
-        if entry["MessageDeduplicationId"].is_null() && !has_own_ids {
+        if !entry.contains_key("MessageDeduplicationId") && !has_own_ids {
             return Err(invalid(Aws, publish::LACKS_DEDUPLICATION));
         }
     }
@@ -97,12 +174,9 @@ fn tags(query: &Query<'_>, request: &Value) -> Result<(), AwsError> {
 }
 
 fn dead_letters(query: &Query<'_>, request: &Value) -> Result<(), AwsError> {
-    let policy = if request["AttributeName"] == "RedrivePolicy" {
-        &request["AttributeValue"]
-    } else {
-        &request["Attributes"]["RedrivePolicy"]
+    let Some(queue) = attribute(request, "RedrivePolicy").and_then(super::subscriptions::dead_letter_arn) else {
+        return Ok(());
     };
-    let Some(queue) = super::subscriptions::dead_letter_arn(&text(policy)) else { return Ok(()) };
     let records = Records::new(&TABLE, query.state, query.scope);
     let stored = request.as_object().and_then(|request| records.named(TABLE.kind(super::SUBSCRIPTION), request).ok());
     let endpoint =

@@ -5,7 +5,7 @@ use drydock_kit::proto::state::RecordedResource;
 use drydock_kit::table::rows::set;
 use drydock_kit::table::template::text;
 use drydock_kit::table::{self, Answered, Described, Does, Members, Operation, Records};
-use drydock_kit::{Apply, AwsError, Document, Keys, Scope, State, outbox, refused};
+use drydock_kit::{Apply, AwsError, Document, Keys, SCHEMA_FAIR_STORES, Scope, State, outbox, refused};
 use drydock_state::query::catalog::{Entry, Reference};
 use serde_json::{Value, json};
 
@@ -24,6 +24,14 @@ const ATTRIBUTE_BYTES_MAX: usize = 512 * 1_024;
 const ORIGIN_IN_TASKS: &str = "http://169.254.170.2:4566";
 /// What follows the scheme in the URL of a load balancer.
 const LOAD_BALANCER: &str = "://127.31.";
+/// A confirmation's token consists of this many ids of 32 hexadecimal digits, which makes it as long as AWS's.
+const TOKEN_IDS: usize = 9;
+/// The same in entries before [`SCHEMA_FAIR_STORES`].
+const FORMER_TOKEN_IDS: usize = 2;
+pub(super) const RETURN_ARN: &str = "ReturnSubscriptionArn";
+pub(super) const DEFAULT_FILTER_SCOPE: &str = "MessageAttributes";
+pub(super) const FIFO_QUEUE_OF_STANDARD_TOPIC: &str =
+    "Endpoint Reason: FIFO SQS Queues can not be subscribed to standard SNS topics";
 
 /// Names the subscriptions that get no messages.
 pub(crate) const UNDELIVERED: Described = Described { service: &TABLE, kind: SUBSCRIPTION, is_notable: true, describe };
@@ -95,9 +103,7 @@ impl Subscription {
         let (protocol, endpoint) = (self.protocol(), self.endpoint());
         let problem = match protocol {
             "sqs" if !is_arn_of("sqs", endpoint) => "SQS endpoint ARN",
-            "sqs" if endpoint.ends_with(".fifo") && !topic.is_fifo() => {
-                "Endpoint Reason: FIFO SQS Queues can not be subscribed to standard SNS topics"
-            }
+            "sqs" if endpoint.ends_with(".fifo") && !topic.is_fifo() => FIFO_QUEUE_OF_STANDARD_TOPIC,
             "sqs" => return Ok(()),
             _ if topic.is_fifo() => "Protocol Reason: A FIFO topic delivers only to SQS queues",
             "http" | "https" => match endpoint.strip_prefix(protocol).and_then(|rest| rest.strip_prefix("://")) {
@@ -128,7 +134,7 @@ fn check_size<'a>(subscriptions: impl Iterator<Item = &'a Subscription>, added: 
     Ok(())
 }
 
-fn check_attribute(name: &str, value: &str) -> Result<(), AwsError> {
+pub(super) fn check_attribute(name: &str, value: &str) -> Result<(), AwsError> {
     match name {
         "RawMessageDelivery" if !["true", "false", ""].contains(&&*value.to_ascii_lowercase()) => {
             Err(invalid(Aws, "RawMessageDelivery: Must be true or false."))
@@ -188,11 +194,12 @@ pub(super) fn subscribe(apply: &mut Apply<'_>, given: &Members) -> Answered {
         check_attribute(name, value.as_str().ok_or_else(|| invalid(Aws, "Attributes"))?)?;
     }
     asked.filter()?;
-    let others = Subscription::of_topic(apply.state, apply.scope, topic.arn());
+    let all = Subscription::of_topic(apply.state, apply.scope, topic.arn());
     let others =
-        others.iter().filter(|other| (other.protocol(), other.endpoint()) != (asked.protocol(), asked.endpoint()));
+        all.iter().filter(|other| (other.protocol(), other.endpoint()) != (asked.protocol(), asked.endpoint()));
     check_size(others.clone().chain([&asked]), 0)?;
-    if others.count() >= SUBSCRIPTIONS_MAX {
+    let other_count = others.count();
+    if other_count >= SUBSCRIPTIONS_MAX {
         let text = format!("A topic can have at most {SUBSCRIPTIONS_MAX} subscriptions here.");
         return Err(refused(Gap, "SubscriptionLimitExceededException", text));
     }
@@ -204,7 +211,8 @@ pub(super) fn subscribe(apply: &mut Apply<'_>, given: &Members) -> Answered {
     let known = subscription.confirmation(apply.state, apply.scope);
     if subscription.is_http() && (subscription.is_pending() || known.is_none()) {
         set_status(apply, subscription.arn(), true, false)?;
-        let token = known.map_or_else(|| apply.ids.hex32() + &apply.ids.hex32(), |known| known.token);
+        let ids = if apply.schema >= SCHEMA_FAIR_STORES { TOKEN_IDS } else { FORMER_TOKEN_IDS };
+        let token = known.map_or_else(|| (0..ids).map(|_| apply.ids.hex32()).collect(), |known| known.token);
         let is_task = subscription.endpoint().contains(LOAD_BALANCER);
         let origin = if is_task { ORIGIN_IN_TASKS } else { text(given, ORIGIN).trim_end_matches('/') };
         let confirmation = SubscriptionConfirmation { token, origin: format!("{origin:.URL_BYTES_MAX$}") };
@@ -212,7 +220,34 @@ pub(super) fn subscribe(apply: &mut Apply<'_>, given: &Members) -> Answered {
         let request = envelope::confirmation_request(apply, &topic, &subscription, &confirmation);
         outbox::add(apply, subscription.arn(), request);
     }
-    Ok(response)
+    if apply.schema < SCHEMA_FAIR_STORES {
+        return Ok(response);
+    }
+    if other_count == all.len() {
+        complete_new(apply, &subscription)?;
+    }
+    let hides_arn = given.get(RETURN_ARN).and_then(Value::as_bool) != Some(true)
+        && Subscription::open(apply.state, apply.scope, &response)?.is_pending();
+    Ok(if hides_arn { set(json!({ "SubscriptionArn": "pending confirmation" })) } else { response })
+}
+
+/// Notes who has subscribed. No mail is sent, so an address never confirms its subscription.
+fn complete_new(apply: &mut Apply<'_>, subscription: &Subscription) -> Result<(), AwsError> {
+    if matches!(subscription.protocol(), "email" | "email-json") {
+        set_status(apply, subscription.arn(), true, false)?;
+    }
+    let attributes = json!({ "SubscriptionPrincipal": apply.creator() });
+    write(apply, Does::Change, set(json!({ "SubscriptionArn": subscription.arn(), "Attributes": attributes })))
+        .map(drop)
+}
+
+/// Replaces the ARNs of pending subscriptions in the response of a list, as AWS does. Only clients get this form, because checks also
+/// read the attributes of pending subscriptions.
+pub fn hide_pending_arns(response: &mut Members) {
+    let listed = response.get_mut("Subscriptions").and_then(Value::as_array_mut).into_iter().flatten();
+    for subscription in listed.filter(|one| one["Attributes"]["PendingConfirmation"] == "true") {
+        subscription["SubscriptionArn"] = "PendingConfirmation".into();
+    }
 }
 
 pub(super) fn confirm(apply: &mut Apply<'_>, given: &Members) -> Answered {
@@ -253,8 +288,13 @@ pub(super) fn attributes(records: &Records<'_>, given: &Members) -> Answered {
     if let Some(losses) = records.state.document::<SubscriptionLosses>(records.scope, subscription.arn()) {
         attributes.insert("DrydockDiscardedMessages".to_owned(), json!(losses.messages.to_string()));
     }
-    if attributes.contains_key("FilterPolicy") {
-        attributes.entry("FilterPolicyScope").or_insert_with(|| json!("MessageAttributes"));
+    if let Some(Value::String(is_raw)) = attributes.get_mut("RawMessageDelivery") {
+        is_raw.make_ascii_lowercase();
+    }
+    if text(&attributes, "FilterPolicy").is_empty() {
+        attributes.retain(|name, _| !name.starts_with("FilterPolicy"));
+    } else {
+        attributes.entry("FilterPolicyScope").or_insert_with(|| json!(DEFAULT_FILTER_SCOPE));
     }
     Ok(set(json!({ "Attributes": attributes })))
 }

@@ -51,12 +51,17 @@ fn message_bytes(value: &str) -> Option<u64> {
     value.parse().ok().filter(|bytes| (1_024..=payload::BYTES_MAX).contains(bytes))
 }
 
+/// Whether the name in a CreateTopic request fits the topic's type.
+pub(super) fn has_valid_name(request: &Members) -> bool {
+    let name = text(request, "Name");
+    let is_fifo = text(request, "Attributes.FifoTopic").eq_ignore_ascii_case("true");
+    let plain = if is_fifo { name.strip_suffix(".fifo") } else { Some(name) };
+    name.len() <= NAME_CHARS_MAX && plain.is_some_and(|plain| is_name(plain, NAME_CHARS_MAX))
+}
+
 pub(super) fn check_new(records: &Records<'_>, given: &mut Members) -> Result<(), AwsError> {
     crate::check_attributes_are_a_map(records, given)?;
-    let name = text(given, "Name");
-    let is_fifo = text(given, "Attributes.FifoTopic").eq_ignore_ascii_case("true");
-    let plain = if is_fifo { name.strip_suffix(".fifo") } else { Some(name) };
-    if name.len() > NAME_CHARS_MAX || !plain.is_some_and(|plain| is_name(plain, NAME_CHARS_MAX)) {
+    if !has_valid_name(given) {
         return Err(invalid(
             Aws,
             "Topic Name Reason: A name has 1 to 256 letters, digits, hyphens and underscores. It ends with .fifo if, and only \
@@ -107,6 +112,8 @@ pub(super) fn attributes(records: &Records<'_>, given: &Members) -> Answered {
     })));
     if topic.is_fifo() {
         attributes.entry("ContentBasedDeduplication").or_insert_with(|| json!("false"));
+    } else {
+        attributes.remove("FifoTopic");
     }
     Ok(set(json!({ "Attributes": attributes })))
 }
