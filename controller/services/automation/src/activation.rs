@@ -88,6 +88,7 @@ fn consequence(records: &Records<'_>, kind: &str, fields: &Members, problem: Opt
 fn scalable_target(records: &Records<'_>, fields: &Members) -> Entry {
     let consequence = match fields.text("ServiceNamespace") {
         "ecs" => consequence(records, "scalable target", fields, None),
+        "dynamodb" => "Drydock's policies scale only ECS services".to_owned(),
         _ => "Drydock scales only ECS services".to_owned(),
     };
     Entry::new(fields.text("ResourceId"), consequence, vec![Reference::Scaled(fields.text("ResourceId").to_owned())])

@@ -44,7 +44,7 @@ const CLOUDWATCH: &[Row] = &[
 ];
 
 const SCALING: &[Row] =
-    &[on("Describe*", &[]), on("*Resource", &[Arns("ResourceARN")]), on("*", &[Custom(scalable_target)])];
+    &[on("Describe* Get*", &[]), on("*Resource", &[Arns("ResourceARN")]), on("*", &[Custom(scalable_target)])];
 
 /// EventBridge's table finds a resource by the last segment of its name.
 fn bus(request: &ApiRequest<'_>, name: Option<&str>) -> String {

@@ -179,7 +179,9 @@ fn suspension_and_deployments_hold_scaling_back() {
     cloud.explains("Scaling out is suspended.");
     call(&mut cloud, "RegisterScalableTarget", json!({ "SuspendedState": { "DynamicScalingOutSuspended": false } }));
     cloud.settle();
-    assert_eq!(cloud.desired(), 3);
+    assert_eq!(cloud.desired(), 2);
+    cloud.explains("no data since scaling was resumed");
+    assert_eq!(counts(&mut cloud, [60]), [3]);
 
     // Six tasks run during the deployment, but only three count.
     let slow = json!({ "strategy": "BLUE_GREEN", "bakeTimeInMinutes": 30 });

@@ -2,17 +2,19 @@
 
 use drydock_kit::table::rows::set;
 use drydock_kit::table::template::seconds;
-use drydock_kit::table::{Answered, Members, Records};
-use drydock_kit::{Apply, AwsError, Millis, Query};
+use drydock_kit::{Apply, AwsError, Millis, Query, SCHEMA_FAIR_STORES};
 use serde_json::{Value, json};
 
-use super::target::{DIMENSION, Target, name_of};
+use super::policies::OWN_ALARMS;
+use super::target::{DIMENSION, Target, name_of, target_of};
 use super::{TARGETS, duration, sleep};
 use crate::proto::state::{OpenActivity, Scaler, ScalingStep};
 use crate::resource::{Fields as _, ISO, format_time};
 use crate::{events, history};
 
 pub(crate) const STEP: &str = "/drydock.state.v1.Automation/ScalingStep";
+/// The code of `NotScaledReasons` for a call whose count the service already has.
+pub(super) const ALREADY_DESIRED: &str = "AlreadyAtDesiredCapacity";
 /// An activity whose tasks aren't running after this time is Unfulfilled.
 const PATIENCE_MS: Millis = 15 * 60_000;
 
@@ -35,17 +37,19 @@ pub(crate) fn take_step(apply: &mut Apply<'_>, step: &ScalingStep) -> Result<(),
         sleep::mark_groups(apply, &step.resource_id, &[]);
         return Ok(());
     };
-    if let Some(status) = ending(&Query::new(apply.state, apply.scope), &target) {
+    if let Some(status) = ending(&Query::new(apply.state, apply.scope), &target, apply.schema) {
         end(apply, &mut target, status);
     }
     let ScalingStep { from, to, cause, not_scaled, out_cooldown_ms, in_cooldown_ms, .. } = step.clone();
     if !not_scaled.is_empty() {
         let reason = json!({ "Code": not_scaled, "MinCapacity": target.min, "MaxCapacity": target.max, "CurrentCapacity": from });
         let description = "Attempting to scale due to alarm triggered";
+        let is_fulfilled = not_scaled == ALREADY_DESIRED && apply.schema >= SCHEMA_FAIR_STORES;
+        let status = if is_fulfilled { "Successful" } else { "Failed" };
         record(
             apply,
-            &target.id,
-            json!({ "Description": description, "Cause": cause, "StatusCode": "Failed", "NotScaledReasons": [reason] }),
+            &target.fields,
+            json!({ "Description": description, "Cause": cause, "StatusCode": status, "NotScaledReasons": [reason] }),
         );
         target.scaler.not_scaled = not_scaled;
     } else if !cause.is_empty() && from == target.service.desired_count {
@@ -56,13 +60,14 @@ pub(crate) fn take_step(apply: &mut Apply<'_>, step: &ScalingStep) -> Result<(),
 }
 
 /// Adds an activity to the history, and returns the item's name.
-pub(super) fn record(apply: &mut Apply<'_>, resource_id: &str, fields: Value) -> String {
+pub(super) fn record(apply: &mut Apply<'_>, target: &Value, fields: Value) -> String {
     let mut activity = set(json!({
-        "ActivityId": apply.ids.uuid(), "ServiceNamespace": "ecs", "ResourceId": resource_id, "ScalableDimension": DIMENSION,
+        "ActivityId": apply.ids.uuid(), "ServiceNamespace": target["ServiceNamespace"], "ResourceId": target["ResourceId"],
+        "ScalableDimension": target["ScalableDimension"],
         "StartTime": seconds(apply.now), "EndTime": seconds(apply.now).filter(|_| fields["StatusCode"] != "InProgress"),
     }));
     activity.extend(set(fields));
-    history::add(apply, &name_of(TARGETS, resource_id), activity.into())
+    history::add(apply, &target_of(target), activity.into())
 }
 
 /// Sets the desired count. The caller saves the target.
@@ -79,7 +84,7 @@ pub(super) fn start(apply: &mut Apply<'_>, target: &mut Target, activity: &Activ
     let description = format!("Setting desired count to {to}.");
     let item = record(
         apply,
-        &target.id,
+        &target.fields,
         json!({ "Description": description, "Cause": activity.cause, "StatusCode": status, "StatusMessage": message }),
     );
     (target.scaler.acted_at, target.scaler.not_scaled) = (apply.now, String::new());
@@ -95,15 +100,26 @@ pub(super) fn start(apply: &mut Apply<'_>, target: &mut Target, activity: &Activ
 }
 
 /// The status with which the open activity ends now, if it does.
-pub(super) fn ending(query: &Query<'_>, target: &Target) -> Option<&'static str> {
+pub(super) fn ending(query: &Query<'_>, target: &Target, schema: u32) -> Option<&'static str> {
     let (open, running) = (target.scaler.open.as_ref()?, query.state.service_counts(target.service.key).running);
+    // Earlier entries also ended a scale-in while tasks were missing.
+    let is_beyond = (running > open.to) == (open.to > open.from) && (running > open.to || schema < SCHEMA_FAIR_STORES);
     if target.service.desired_count != open.to {
         Some("Overridden")
-    } else if running == open.to || (running > open.to) == (open.to > open.from) {
+    } else if running == open.to || is_beyond {
         Some("Successful")
     } else {
         (open.deadline <= query.now).then_some("Unfulfilled")
     }
+}
+
+/// AWS's alarms lag behind, so those of target tracking call their policy again while its new tasks are on the way. Returns the cause
+/// of such a call, once `interval_ms` have passed since the scale-out began.
+pub(super) fn repeated_call(query: &Query<'_>, target: &Target, interval_ms: Millis) -> Option<String> {
+    let open = target.scaler.open.as_ref().filter(|open| open.to > open.from && target.scaler.not_scaled.is_empty())?;
+    let (_, activity) = history::items(query.state, query.scope, &open.item).next()?;
+    let cause = activity.text("Cause");
+    (cause.contains(OWN_ALARMS) && open.started_at + interval_ms <= query.now).then(|| cause.to_owned())
 }
 
 fn end(apply: &mut Apply<'_>, target: &mut Target, status: &str) {
@@ -149,16 +165,7 @@ fn end(apply: &mut Apply<'_>, target: &mut Target, status: &str) {
 #[must_use]
 pub fn scaling_times(query: &Query<'_>, resource_id: &str) -> Vec<(Millis, String)> {
     let items = history::items(query.state, query.scope, &name_of(TARGETS, resource_id));
-    let done = items.filter(|(_, activity)| activity["StatusCode"] != "Failed");
+    let done = items.filter(|(_, activity)| activity["StatusCode"] != "Failed" && !activity.has("NotScaledReasons"));
     done.filter_map(|(_, activity)| Some((activity.time("StartTime")?, activity.text("Description").to_owned())))
         .collect()
-}
-
-pub(super) fn describe(records: &Records<'_>, given: &Members) -> Answered {
-    let prefix = given.field("ResourceId").as_str().map_or_else(|| TARGETS.to_owned(), |id| name_of(TARGETS, id));
-    let items = history::items(records.state, records.scope, &prefix).filter(|(_, activity)| {
-        given.text("ServiceNamespace") == "ecs"
-            && (given.field("IncludeNotScaledActivities") == true || !activity.has("NotScaledReasons"))
-    });
-    history::page(records, given, items.collect(), "ScalingActivities", "StartTime")
 }

@@ -124,6 +124,23 @@ impl Adviser<'_> {
         self.query.state.service_counts(self.target.service.key).running.min(self.target.service.desired_count)
     }
 
+    /// The tasks that a metric is shared by. If none runs, that is the desired count before the scale-out that is in progress.
+    fn sharing(&self, time: Millis) -> u32 {
+        let scaler = &self.target.scaler;
+        match &scaler.open {
+            _ if self.running() > 0 => self.serving_at(time),
+            Some(open) if open.to > open.from => scaler.out_from,
+            _ => self.target.service.desired_count,
+        }
+    }
+
+    /// Whether an alarm has had no new data since dynamic scaling was resumed. AWS doesn't make up for calls during a suspension.
+    fn predates_resumption(&self, signal: &Signal) -> bool {
+        let Some(resumed_at) = self.target.scaler.resumed_at.filter(|_| !signal.is_forced) else { return false };
+        let period_ms = signal.condition.window_ms(self.query.state) / signal.condition.periods as u64;
+        signal.condition.datapoints(self.query).first().is_some_and(|newest| newest.at + period_ms <= resumed_at)
+    }
+
     /// The tasks that were already serving at a time. Newer tasks haven't had their full effect on the metric yet.
     fn serving_at(&self, time: Millis) -> u32 {
         let serving = self.query.state.live_tasks_of(self.target.service.key).filter(|task| {
@@ -160,8 +177,8 @@ impl Adviser<'_> {
                 ..self.wish(high, 0, 1, 0)
             });
             "That is demand for a first task.".to_owned()
-        } else if value > goal && high.is_calling && running > 0 {
-            let base = self.serving_at(newest.at);
+        } else if value > goal && high.is_calling && self.sharing(newest.at) > 0 {
+            let base = self.sharing(newest.at);
             advice.wishes.push(self.wish(high, base, needed(base), out_cooldown));
             format!("The policy asks for a count of {}.", needed(base))
         } else if value > goal {
@@ -218,6 +235,7 @@ impl Adviser<'_> {
         );
         let verdict = match step.and_then(|step| step["ScalingAdjustment"].as_i64()).map(i128::from) {
             _ if !signal.is_calling => "The alarm isn't calling the policy.".to_owned(),
+            _ if self.predates_resumption(signal) => "The alarm has had no data since scaling was resumed.".to_owned(),
             None => "No step covers that value.".to_owned(),
             Some(adjustment) => {
                 let is_exact = configuration["AdjustmentType"] == "ExactCapacity";
@@ -227,7 +245,11 @@ impl Adviser<'_> {
                 } else {
                     i128::from(base) + change(configuration, base, adjustment)
                 });
-                let wish = self.wish(signal, base, wanted, self.cooldown_ms(STEPS, "Cooldown"));
+                let mut wish = self.wish(signal, base, wanted, self.cooldown_ms(STEPS, "Cooldown"));
+                // An alarm that stays in its state calls once a minute, however short its period is.
+                let minute = shortened(self.query.state, 60) * 1_000;
+                wish.as_of =
+                    wish.as_of.saturating_sub(minute.saturating_sub(signal.condition.interval_ms(self.query.state)));
                 advice.wishes.extend(
                     (is_exact || adjustment != 0).then(|| Wish { added: wish.added.filter(|_| !is_exact), ..wish }),
                 );

@@ -1,9 +1,10 @@
 //! Combines the policies' wishes with the target's bounds, cooldowns and suspensions. The timer and `explain` use the same decision.
 
-use drydock_kit::{ClockShift, Document, Millis, Next, Query, Timed};
+use drydock_kit::{ClockShift, Document, Millis, Next, Query, SCHEMA_FAIR_STORES, Timed};
 use drydock_proto::control::AutoScalingExplanation;
 use drydock_state::row::ServiceRow;
 
+use super::activities::ALREADY_DESIRED;
 use super::advice::{self, Advice, Wish};
 use super::target::{Target, name_of};
 use super::{ACTIONS, STEP, TARGETS, activities, duration, sleep};
@@ -27,7 +28,10 @@ impl Document for Scaler {
             .chain(deadline)
             .chain(&mut self.zero_since)
             .for_each(|at| shift.due(at));
-        [&mut self.acted_at, &mut self.settled_at].into_iter().for_each(|at| shift.past(at));
+        [&mut self.acted_at, &mut self.settled_at]
+            .into_iter()
+            .chain(&mut self.resumed_at)
+            .for_each(|at| shift.past(at));
     }
 }
 
@@ -63,7 +67,7 @@ fn scale_out(query: &Query<'_>, target: &Target, wish: &Wish) -> Result<u32, Obs
         () if wish.count > desired && query.now < scaler.out_until => {
             Err(("", format!("The scale-out cooldown ends in {}.", duration(scaler.out_until - query.now))))
         }
-        () => Err(("AlreadyAtDesiredCapacity", "The tasks that were already added cover that demand.".to_owned())),
+        () => Err((ALREADY_DESIRED, "The tasks that were already added cover that demand.".to_owned())),
     }
 }
 
@@ -87,7 +91,7 @@ fn scale_in(query: &Query<'_>, target: &Target, wish: &Wish, all: &[Advice]) -> 
         () if count >= desired && all.iter().any(|one| one.has_vote) => {
             ("AutoScalingAnticipatedFlapping", "With one task less, the metric would exceed its target.")
         }
-        () if count >= desired => ("AlreadyAtDesiredCapacity", "The service already has that count."),
+        () if count >= desired => (ALREADY_DESIRED, "The service already has that count."),
         () if query.now < scaler.in_until => {
             return Err(("", format!("The scale-in cooldown ends in {}.", duration(scaler.in_until - query.now))));
         }
@@ -96,10 +100,14 @@ fn scale_in(query: &Query<'_>, target: &Target, wish: &Wish, all: &[Advice]) -> 
     Err((code, text.to_owned()))
 }
 
+/// A service's first deployment doesn't count.
 fn is_deploying(query: &Query<'_>, service: &ServiceRow) -> bool {
     match service.is_code_deploy() {
         true => query.state.task_sets(service.key).filter(|set| !set.draining).count() > 1,
-        false => query.state.deployment(service.current_key()).is_some_and(|row| !row.is_final()),
+        false => query
+            .state
+            .deployment(service.current_key())
+            .is_some_and(|row| !row.is_final() && !row.source_revisions.is_empty()),
     }
 }
 
@@ -115,7 +123,7 @@ impl Timed for Scaler {
         let mut step = ScalingStep { resource_id: id.to_owned(), ..ScalingStep::default() };
         let target = Target::open(query.state, query.scope, id);
         if sleep::is_outdated(query, id, target.as_ref())
-            || target.as_ref().is_some_and(|one| activities::ending(query, one).is_some())
+            || target.as_ref().is_some_and(|one| activities::ending(query, one, SCHEMA_FAIR_STORES).is_some())
         {
             return crate::write(STEP, &step);
         }
@@ -125,7 +133,9 @@ impl Timed for Scaler {
         let period_end = (query.now.saturating_sub(DELAY_MS) / interval + 1) * interval + DELAY_MS;
         let later = Next::At(if self.open.is_some() { period_end.min(query.now + PROGRESS_MS) } else { period_end });
         let Some((wish, decided)) = decide(query, &target, &all).filter(|(wish, _)| wish.as_of > self.acted_at) else {
-            return later;
+            let Some(cause) = activities::repeated_call(query, &target, interval) else { return later };
+            let (from, not_scaled) = (target.service.desired_count, ALREADY_DESIRED.to_owned());
+            return crate::write(STEP, &ScalingStep { from, cause, not_scaled, ..step });
         };
         (step.from, step.cause) = (target.service.desired_count, wish.cause.clone());
         match decided {

@@ -1,28 +1,26 @@
-//! Application Auto Scaling's table: scalable targets with their policies and scheduled actions. Only those of ECS services act.
+//! Application Auto Scaling's table: scalable targets with their policies and scheduled actions. Only the policies of ECS services act.
 
 mod activities;
 mod advice;
 mod decision;
 mod policies;
+mod reads;
+mod restrictions;
 mod sleep;
+mod tables;
 mod target;
 
 pub use activities::scaling_times;
 pub(crate) use activities::{STEP, take_step};
 pub use decision::explain;
 use drydock_kit::Origin::Aws;
-use drydock_kit::table::{
-    Answered, By, Does, Endpoint, Kind, Members, Operation, Pages, Records, Table, Tagging, reads,
-};
+use drydock_kit::table::{Does, Endpoint, Kind, Members, Operation, Pages, Records, Table, Tagging};
 use drydock_kit::{AwsError, Millis, Protocol};
 pub(crate) use policies::notify;
+pub(crate) use restrictions::{FILTERS, SYSTEM_TAGS, TARGET_FILTERS, ZONE_SPELLING};
 use serde_json::{Value, json};
 pub use sleep::wake_request;
 pub(crate) use target::{ACTIONS, POLICIES, TARGETS, activate, fire_action};
-
-use crate::cloudwatch::load_alarm;
-use crate::proto::state::AlarmWatch;
-use crate::resource::Fields as _;
 
 pub(crate) const TARGET: &str = "scalable target";
 const POLICY: &str = "scaling policy";
@@ -62,7 +60,7 @@ pub(crate) static TABLE: Table = Table {
                  scalable dimension: {ScalableDimension}",
             ),
             acts: true,
-            promises: "see [scaling](../services/scaling.md); a target outside ECS is only stored",
+            promises: "see [scaling](../services/scaling.md); the bounds of a DynamoDB table apply; other targets outside ECS are only stored",
             ..Kind::PLAIN
         },
         Kind {
@@ -110,12 +108,10 @@ pub(crate) static TABLE: Table = Table {
         )
         .prepared(target::check_target)
         .then(target::changed),
-        Operation::new("DescribeScalableTargets", Does::List, TARGET, r#"{ "ScalableTargets": ["{*}"] }"#).by(&[
-            By::Is("ServiceNamespace", "ServiceNamespace"),
-            By::Is("ResourceIds", "ResourceId"),
-            By::Is("ScalableDimension", "ScalableDimension"),
-        ]),
-        Operation::new("DeregisterScalableTarget", Does::Delete, TARGET, "{}").then(target::changed),
+        Operation::new("DescribeScalableTargets", Does::Answer(reads::targets), TARGET, "{}"),
+        Operation::new("DeregisterScalableTarget", Does::Delete, TARGET, "{}")
+            .prepared(target::check_deregistration)
+            .then(target::changed),
         Operation::new(
             "PutScalingPolicy",
             Does::Merge,
@@ -124,20 +120,18 @@ pub(crate) static TABLE: Table = Table {
         )
         .prepared(policies::check)
         .then(target::changed),
-        Operation::new("DescribeScalingPolicies", Does::Answer(describe_policies), POLICY, "{}"),
+        Operation::new("DescribeScalingPolicies", Does::Answer(reads::policies), POLICY, "{}"),
+        Operation::new("GetPredictiveScalingForecast", Does::Answer(reads::forecast), POLICY, "{}"),
         Operation::new("DeleteScalingPolicy", Does::Delete, POLICY, "{}").then(target::changed),
         Operation::new("PutScheduledAction", Does::Put, ACTION, "{}")
             .on_leader(target::screen_action)
             .prepared(target::check_action)
             .then(target::changed),
-        Operation::new("DescribeScheduledActions", Does::List, ACTION, r#"{ "ScheduledActions": ["{*}"] }"#).by(&[
-            By::Is("ServiceNamespace", "ServiceNamespace"),
-            By::Is("ResourceId", "ResourceId"),
-            By::Is("ScalableDimension", "ScalableDimension"),
-            By::Is("ScheduledActionNames", "ScheduledActionName"),
-        ]),
-        Operation::new("DeleteScheduledAction", Does::Delete, ACTION, "{}").then(target::changed),
-        Operation::new("DescribeScalingActivities", Does::Answer(activities::describe), "", "{}"),
+        Operation::new("DescribeScheduledActions", Does::Answer(reads::actions), ACTION, "{}"),
+        Operation::new("DeleteScheduledAction", Does::Delete, ACTION, "{}")
+            .prepared(target::check_deletion_of_action)
+            .then(target::changed),
+        Operation::new("DescribeScalingActivities", Does::Answer(reads::activities), "", "{}"),
         Operation::added(sleep::WAKE, Does::Apply(sleep::wake), "", "{}").internal(),
         Operation::new("ListTagsForResource", Does::ListTags, "", r#"{ "Tags": "{tags}" }"#),
         Operation::new("TagResource", Does::Tag, "", "{}"),
@@ -160,9 +154,7 @@ fn with_role(records: &Records<'_>, members: &mut Members) -> Result<(), AwsErro
     if let (Some(min), Some(max)) = (capacity("MinCapacity"), capacity("MaxCapacity"))
         && (min < 0 || max < min)
     {
-        return Err(
-            records.invalid(Aws, "Maximum capacity cannot be less than minimum capacity, nor either less than 0.")
-        );
+        return Err(records.invalid(Aws, "Maximum capacity cannot be less than minimum capacity"));
     }
     let namespace = members.get("ServiceNamespace").and_then(Value::as_str).unwrap_or_default();
     let arn = linked_role(records, namespace);
@@ -178,23 +170,6 @@ pub(crate) fn linked_role(records: &Records<'_>, namespace: &str) -> String {
          AWSServiceRoleForApplicationAutoScaling_{role}"
     );
     records.filling(&[]).text(&arn)
-}
-
-/// A policy lists all alarms that have it as an action.
-fn describe_policies(records: &Records<'_>, given: &Members) -> Answered {
-    const LIST: Operation = Operation::new("", Does::List, POLICY, r#"{ "ScalingPolicies": ["{*}"] }"#).by(&[
-        By::Is("ServiceNamespace", "ServiceNamespace"),
-        By::Is("ResourceId", "ResourceId"),
-        By::Is("ScalableDimension", "ScalableDimension"),
-        By::Is("PolicyNames", "PolicyName"),
-    ]);
-    let mut response = reads::answer(records, &LIST, given)?;
-    for policy in response.get_mut("ScalingPolicies").and_then(Value::as_array_mut).into_iter().flatten() {
-        let watches = records.state.documents_by::<AlarmWatch>(records.scope, policy.text("PolicyARN"));
-        let alarms = watches.iter().filter_map(|(name, _)| load_alarm(records.state, records.scope, name));
-        policy["Alarms"] = alarms.map(|alarm| policies::reference(&alarm)).collect();
-    }
-    Ok(response)
 }
 
 /// A rounded duration for people.

@@ -3,17 +3,19 @@
 use drydock_kit::Origin::{self, Aws, Gap};
 use drydock_kit::table::rows::{set, some};
 use drydock_kit::table::{Changed, Members, Records, changes, write_by_name};
-use drydock_kit::{Apply, AwsError, refused};
+use drydock_kit::{Apply, AwsError, Query, refused};
 use serde_json::{Value, json};
 
 use super::target::{Target, name_of, names_in};
-use super::{POLICIES, POLICY, TARGET};
+use super::{POLICIES, POLICY, TARGET, tables};
 use crate::cloudwatch;
 use crate::resource::{self, Fields, Flaw, first_problem, render};
 
 pub(super) const TRACKING: &str = "TargetTrackingScalingPolicyConfiguration";
 pub(super) const STEPS: &str = "StepScalingPolicyConfiguration";
 pub(super) const REQUESTS: &str = "ALBRequestCountPerTarget";
+/// The start of the names of the alarms that target tracking creates.
+pub(super) const OWN_ALARMS: &str = "TargetTracking-";
 /// Policies of a target, and steps of a policy. More are refused.
 const POLICIES_MAX: usize = 50;
 const STEPS_MAX: usize = 20;
@@ -76,27 +78,25 @@ fn check_steps(configuration: &Value) -> Result<(), Flaw> {
     ranges.sort_unstable();
     let (lowest, highest) = (ranges.first().map_or(0, |range| range.0), ranges.last().map_or(0, |range| range.1));
     first_problem(&[
-        (
-            !(1..=STEPS_MAX).contains(&steps.len()),
-            if steps.is_empty() { Aws } else { Origin::Quota },
-            "A step scaling policy must have 1 to 20 step adjustments.",
-        ),
+        (steps.is_empty(), Aws, "There must be at least one step adjustment"),
+        (steps.len() > STEPS_MAX, Origin::Quota, "A step scaling policy can have at most 20 step adjustments."),
         (kind.is_empty(), Aws, "A step scaling policy must have an adjustment type."),
         (is_not_a_count(configuration, "Cooldown"), Aws, "Cooldown cannot be negative."),
         (
             ranges.contains(&(i128::MIN, i128::MAX)),
             Aws,
-            "Both lower and upper bounds of a step adjustment cannot be left unspecified.",
+            "Both lower and upper bounds of a step adjustment cannot be left unspecified",
         ),
         (
             ranges.iter().any(|(lower, upper)| lower >= upper),
             Aws,
             "Lower bound must be less than upper bound for a step adjustment.",
         ),
+        (ranges.windows(2).any(|pair| pair[0].1 > pair[1].0), Aws, "Step adjustment intervals cannot overlap"),
         (
-            ranges.windows(2).any(|pair| pair[0].1 != pair[1].0),
+            ranges.windows(2).any(|pair| pair[0].1 < pair[1].0),
             Aws,
-            "Step adjustment intervals cannot overlap or have gaps between them.",
+            "Step adjustment intervals cannot have gaps between them",
         ),
         (
             lowest < 0 && lowest != i128::MIN,
@@ -150,7 +150,8 @@ fn check_tracking(records: &Records<'_>, policy: &Members) -> Result<(), Flaw> {
             "A cooldown cannot be negative.",
         ),
     ])?;
-    cloudwatch::check(records, &mut alarm(policy, true, "")).map_err(|error| Flaw::new(error.origin, error.message))
+    let [high, _] = alarms_of_service(policy);
+    cloudwatch::check(records, &mut high.request(policy, "")).map_err(|error| Flaw::new(error.origin, error.message))
 }
 
 /// The fields of an alarm that name the policy's metric.
@@ -183,24 +184,42 @@ fn metric(policy: &Members) -> Members {
     }))
 }
 
-/// The request that creates the high or the low alarm of a target tracking policy.
-fn alarm(policy: &Members, is_high: bool, id: &str) -> Members {
-    let (target, arn) = (policy.field(TRACKING), policy.text("PolicyARN"));
+/// One of the alarms of a target tracking policy.
+pub(super) struct Side {
+    /// Its part of the alarm's name, which ends with `High` or `Low`.
+    pub(super) name: &'static str,
+    /// The fields of the alarm that name its metric.
+    pub(super) metric: Members,
+    pub(super) periods: u32,
+    pub(super) threshold: Value,
+}
+
+impl Side {
+    /// The request that creates the alarm.
+    fn request(self, policy: &Members, id: &str) -> Members {
+        let (arn, mut alarm) = (policy.text("PolicyARN"), self.metric);
+        let operator = if self.name.ends_with("High") { "GreaterThanThreshold" } else { "LessThanThreshold" };
+        // An alarm's name has at most 255 characters.
+        let room = 199 - self.name.len().max("AlarmHigh".len());
+        alarm.extend(set(json!({
+            "AlarmName": format!("{OWN_ALARMS}{:.room$}-{}-{id}", policy.text("ResourceId"), self.name),
+            "AlarmDescription": format!("DO NOT EDIT OR DELETE. For TargetTrackingScaling policy {arn}."),
+            "AlarmActions": [format!("{arn}:createdBy/{id}")],
+            "ComparisonOperator": operator, "EvaluationPeriods": self.periods, "Threshold": self.threshold,
+        })));
+        alarm
+    }
+}
+
+fn alarms_of_service(policy: &Members) -> [Side; 2] {
+    let target = policy.field(TRACKING);
     let low = format!("{}e-7", target.exact("TargetValue").unwrap_or_default().saturating_mul(9))
         .parse::<serde_json::Number>()
         .ok();
-    let (side, operator, periods, threshold) = match is_high {
-        true => ("High", "GreaterThanThreshold", 3, target["TargetValue"].clone()),
-        false => ("Low", "LessThanThreshold", 15, json!(low)),
-    };
-    let mut alarm = metric(policy);
-    alarm.extend(set(json!({
-        "AlarmName": format!("TargetTracking-{:.190}-Alarm{side}-{id}", policy.text("ResourceId")),
-        "AlarmDescription": format!("DO NOT EDIT OR DELETE. For TargetTrackingScaling policy {arn}."),
-        "AlarmActions": [format!("{arn}:createdBy/{id}")],
-        "ComparisonOperator": operator, "EvaluationPeriods": periods, "Threshold": threshold,
-    })));
-    alarm
+    [
+        Side { name: "AlarmHigh", metric: metric(policy), periods: 3, threshold: target["TargetValue"].clone() },
+        Side { name: "AlarmLow", metric: metric(policy), periods: 15, threshold: json!(low) },
+    ]
 }
 
 /// Replaces the alarms of a policy that has changed, and deletes those of a policy that is gone.
@@ -213,13 +232,17 @@ pub(super) fn changed(apply: &mut Apply<'_>, changed: &Changed, response: &mut M
     if policy.text("PolicyType") != "TargetTrackingScaling" {
         return;
     }
-    let sides: &[bool] = if policy.field(TRACKING)["DisableScaleIn"] == true { &[true] } else { &[true, false] };
-    let create = |is_high: &bool| {
-        let request = alarm(&policy, *is_high, &apply.ids.uuid());
+    let mut sides = match policy.text("ServiceNamespace") {
+        tables::NAMESPACE => tables::alarms(&Query::new(apply.state, apply.scope), &policy),
+        _ => alarms_of_service(&policy).into(),
+    };
+    sides.retain(|side| side.name != "AlarmLow" || policy.field(TRACKING)["DisableScaleIn"] != true);
+    let create = |side: Side| {
+        let request = side.request(&policy, &apply.ids.uuid());
         write_by_name(apply, "cloudwatch", "PutMetricAlarm", &render(request.clone().into())).ok()?;
         cloudwatch::load_alarm(apply.state, apply.scope, request.text("AlarmName")).as_ref().map(reference)
     };
-    let alarms: Value = sides.iter().filter_map(create).collect();
+    let alarms: Value = sides.into_iter().filter_map(create).collect();
     response.insert("Alarms".to_owned(), alarms.clone());
     policy.insert("Alarms".to_owned(), alarms);
     resource::save(apply, &changed.name, &policy.into());

@@ -4,19 +4,21 @@ use std::sync::Arc;
 
 use drydock_kit::Origin::{self, Aws};
 use drydock_kit::table::{Changed, Members, Records};
-use drydock_kit::{Apply, AwsError, Leader, Scope, State, refused};
+use drydock_kit::{Apply, AwsError, Leader, SCHEMA_FAIR_STORES, Scope, State, refused};
 use drydock_model::status::ServiceStatus;
 use drydock_state::row::ServiceRow;
 use serde_json::{Value, json};
 
 use super::activities::{self, Activity};
-use super::{ACTION, TARGET, policies, sleep};
+use super::{ACTION, TABLE, TARGET, policies, sleep, tables};
 use crate::calendar::{self, Expression};
 use crate::history;
 use crate::proto::state::{Scaler, Timetable, TimetableFiring};
-use crate::resource::{self, Fields as _, first_problem};
+use crate::resource::{self, Fields, first_problem};
 
 pub(super) const DIMENSION: &str = "ecs:service:DesiredCount";
+/// The start of the names of all targets in the state.
+pub(super) const ALL_TARGETS: &str = "application-autoscaling/scalable target/";
 /// The starts of the names that the resources of ECS services have in the state.
 pub(crate) const TARGETS: &str = "application-autoscaling/scalable target/ecs\0";
 pub(crate) const POLICIES: &str = "application-autoscaling/scaling policy/ecs\0";
@@ -27,6 +29,12 @@ const ACTIONS_MAX: usize = 200;
 /// The name of a target in the state, or the start of the names of its policies or actions.
 pub(crate) fn name_of(kind: &str, resource_id: &str) -> String {
     format!("{kind}{resource_id}\0{DIMENSION}")
+}
+
+/// The name in the state of the target that a resource is or belongs to.
+pub(super) fn target_of(fields: &impl Fields) -> String {
+    let key = ["ServiceNamespace", "ResourceId", "ScalableDimension"].map(|name| fields.text(name));
+    format!("{ALL_TARGETS}{}", key.join("\0"))
 }
 
 /// The resource id in the name of a target, a policy or an action of an ECS service.
@@ -54,7 +62,7 @@ pub(super) struct Target {
     pub(super) max: u32,
     pub(super) service: Arc<ServiceRow>,
     pub(super) scaler: Scaler,
-    fields: Value,
+    pub(super) fields: Value,
 }
 
 impl Target {
@@ -87,11 +95,16 @@ impl Target {
     fn enforce_bounds(mut self, apply: &mut Apply<'_>) {
         let (from, to) = (self.service.desired_count, self.service.desired_count.clamp(self.min, self.max));
         if from != to {
-            let cause = format!("{} capacity was set to {to}", if to > from { "minimum" } else { "maximum" });
+            let cause = cause_of_correction(from, to);
             activities::start(apply, &mut self, &Activity { to, cause, ..Activity::default() });
         }
         self.save(apply);
     }
+}
+
+/// The cause of an activity that moves a capacity to one of its bounds.
+pub(super) fn cause_of_correction(from: u32, to: u32) -> String {
+    format!("{} capacity was set to {to}", if to > from { "minimum" } else { "maximum" })
 }
 
 pub(super) fn check_target(records: &Records<'_>, given: &mut Members) -> Result<(), AwsError> {
@@ -109,6 +122,8 @@ pub(super) fn check_target(records: &Records<'_>, given: &mut Members) -> Result
     }
     first_problem(&[
         (is_ecs && service.is_some_and(|row| row.is_daemon()), Aws, "A service with the DAEMON scheduling strategy can't be scaled."),
+        (!exists && !given.has("MinCapacity"), Aws, "Minimum capacity must be specified"),
+        (!exists && !given.has("MaxCapacity"), Aws, "Maximum capacity must be specified"),
         (["MinCapacity", "MaxCapacity"].iter().any(|name| given.has(name) && given.count(name).is_none()), Aws, "A capacity must be a whole number that isn't negative."),
         (
             exists && given.field("Tags").as_object().is_some_and(|tags| !tags.is_empty()), Aws,
@@ -118,14 +133,74 @@ pub(super) fn check_target(records: &Records<'_>, given: &mut Members) -> Result
     .map_err(|flaw| records.invalid(flaw.origin, flaw.text))
 }
 
+/// The error for a missing target has other words here than in the operations on a target's parts.
+pub(super) fn check_deregistration(records: &Records<'_>, given: &mut Members) -> Result<(), AwsError> {
+    let text = "No scalable target found for service namespace: {ServiceNamespace}, resource ID: {ResourceId}, scalable \
+                dimension: {ScalableDimension}";
+    let name = records.name(records.kind(TARGET), given)?;
+    match records.get(&name) {
+        Some(_) => Ok(()),
+        None => Err(records.refused(
+            Origin::missing(given.text("ScalableDimension")),
+            ("ObjectNotFoundException", text),
+            &[&*given],
+        )),
+    }
+}
+
+/// The error for a missing action names its target by the UUID whose digits end the target's ARN.
+pub(super) fn check_deletion_of_action(records: &Records<'_>, given: &mut Members) -> Result<(), AwsError> {
+    let (Ok((_, target)), Err(error)) =
+        (records.named(records.kind(TARGET), given), records.named(records.kind(ACTION), given))
+    else {
+        return Ok(());
+    };
+    let arn = target.members.text("ScalableTargetARN");
+    let digits = arn.get(arn.len().saturating_sub(32)..).unwrap_or(arn);
+    let groups: Vec<&str> = [0..8, 8..12, 12..16, 16..20, 20..32].into_iter().filter_map(|at| digits.get(at)).collect();
+    let message = format!(
+        "No scheduled action found for service namespace: {}, scalable target ID: {}, scheduled action name: {}",
+        given.text("ServiceNamespace"),
+        groups.join("-"),
+        given.text("ScheduledActionName")
+    );
+    Err(AwsError { message, ..error })
+}
+
+pub(super) fn bad_time_zone(name: &str) -> AwsError {
+    refused(Aws, TABLE.invalid, format!("Invalid schedule timezone: {name:.255}"))
+}
+
 pub(super) fn screen_action(_: &Leader<'_>, given: &mut Members) -> Result<(), AwsError> {
-    let syntax = "Schedule expressions must have the following syntax: rate(<number>\\s?(minutes?|hours?|days?)), \
-                  cron(<cron_expression>) or at(yyyy-MM-dd'T'HH:mm:ss).";
-    first_problem(&[
-        (calendar::time_zone(given.text("Timezone")).is_none(), Aws, "The time zone is not a valid IANA time zone."),
-        (given.has("Schedule") && Expression::parse(given.text("Schedule"), "").is_none(), Aws, syntax),
-    ])
-    .map_err(|flaw| refused(flaw.origin, "ValidationException", flaw.text))
+    let (schedule, zone) = (given.text("Schedule"), given.text("Timezone"));
+    if calendar::time_zone(zone).is_none() {
+        return Err(bad_time_zone(zone));
+    }
+    if given.has("Schedule") && Expression::parse(schedule, "").is_none() {
+        return Err(refused(
+            Aws,
+            TABLE.invalid,
+            format!("Invalid schedule expression. Details: {}", mistake_in(schedule)),
+        ));
+    }
+    Ok(())
+}
+
+/// What is wrong with a schedule that can't be parsed.
+fn mistake_in(schedule: &str) -> String {
+    let Some(fields) = schedule.strip_prefix("cron(").and_then(|rest| rest.strip_suffix(')')) else {
+        return "Schedule expressions must have the following syntax: rate(<number>\\s?(minutes?|hours?|days?)), \
+                cron(<cron_expression>) or at(yyyy-MM-dd'T'HH:mm:ss)."
+            .to_owned();
+    };
+    // The first two fields are times of day, so they never have names.
+    match fields.split_whitespace().take(2).find(|field| field.starts_with(char::is_alphabetic)) {
+        Some(word) => format!(
+            "Invalid CRON expression: error at position 0, details: Illegal characters for this position: '{:.3}'",
+            word.to_uppercase()
+        ),
+        None => "Invalid CRON expression".to_owned(),
+    }
 }
 
 /// An update keeps the fields that it leaves out, except for StartTime and EndTime.
@@ -158,7 +233,7 @@ pub(super) fn check_action(records: &Records<'_>, given: &mut Members) -> Result
         (
             given.has("EndTime") && given.time("EndTime") < given.time("StartTime"),
             Aws,
-            "EndTime cannot be before StartTime.",
+            "StartTime must be before EndTime",
         ),
     ])
     .map_err(|flaw| records.invalid(flaw.origin, flaw.text))
@@ -166,7 +241,7 @@ pub(super) fn check_action(records: &Records<'_>, given: &mut Members) -> Result
 
 /// Follows a write of a target, a policy or an action. A target that an earlier release recorded stays inactive with all its parts.
 pub(super) fn changed(apply: &mut Apply<'_>, changed: &Changed, response: &mut Members) {
-    let Some(id) = resource_id_in(&changed.name) else { return };
+    let Some(id) = resource_id_in(&changed.name) else { return changed_for_table(apply, changed, response) };
     let is_target = changed.name.starts_with(TARGETS);
     if is_target && changed.before.is_none() {
         return activate(apply, id);
@@ -184,9 +259,33 @@ pub(super) fn changed(apply: &mut Apply<'_>, changed: &Changed, response: &mut M
         history::remove(apply, &changed.name);
     }
     match Target::open(apply.state, apply.scope, id) {
-        Some(target) if is_target => target.enforce_bounds(apply),
+        Some(mut target) if is_target => {
+            let was_lifted = |kind: &str| {
+                let suspensions = changed.before.as_ref().map(|before| before.field("SuspendedState"));
+                suspensions.is_some_and(|all| all[format!("{kind}Suspended")] == true) && !target.is_suspended(kind)
+            };
+            if apply.schema >= SCHEMA_FAIR_STORES && (was_lifted("DynamicScalingIn") || was_lifted("DynamicScalingOut"))
+            {
+                target.scaler.resumed_at = Some(apply.now);
+            }
+            target.enforce_bounds(apply);
+        }
         Some(target) => target.save(apply),
         None => {}
+    }
+}
+
+fn changed_for_table(apply: &mut Apply<'_>, changed: &Changed, response: &mut Members) {
+    let start = changed.name.split('\0').next().and_then(|start| start.rsplit_once('/'));
+    let Some((kind, tables::NAMESPACE)) = start.filter(|_| apply.schema >= SCHEMA_FAIR_STORES) else { return };
+    if kind.ends_with(ACTION) {
+        schedule(apply, &changed.name);
+    } else if !kind.ends_with(TARGET) {
+        policies::changed(apply, changed, response);
+    } else if let Some(target) = resource::load(apply.state, apply.scope, &changed.name) {
+        tables::enforce_bounds(apply, &target);
+    } else {
+        history::remove(apply, &changed.name);
     }
 }
 
@@ -223,12 +322,31 @@ fn schedule(apply: &mut Apply<'_>, name: &str) {
 }
 
 pub(crate) fn fire_action(apply: &mut Apply<'_>, firing: &TimetableFiring) {
-    let target = resource_id_in(&firing.name).and_then(|id| Target::open(apply.state, apply.scope, id));
-    let target = target.filter(|target| !target.is_suspended("ScheduledScaling"));
-    let Some((mut target, action)) = target.zip(resource::load(apply.state, apply.scope, &firing.name)) else { return };
+    let Some(action) = resource::load(apply.state, apply.scope, &firing.name) else { return };
+    let Some(id) = resource_id_in(&firing.name) else {
+        if set_bounds(apply, &action) {
+            tables::enforce_bounds(apply, &action);
+        }
+        return;
+    };
+    if Target::open(apply.state, apply.scope, id).is_some()
+        && set_bounds(apply, &action)
+        && let Some(target) = Target::open(apply.state, apply.scope, id)
+    {
+        target.enforce_bounds(apply);
+    }
+}
+
+/// Gives a target the bounds of its scheduled action. Returns whether it has done so.
+fn set_bounds(apply: &mut Apply<'_>, action: &Value) -> bool {
+    let target = resource::load(apply.state, apply.scope, &target_of(action));
+    let Some(mut target) = target.filter(|target| target["SuspendedState"]["ScheduledScalingSuspended"] != true) else {
+        return false;
+    };
+    let Some((min, max)) = target.count("MinCapacity").zip(target.count("MaxCapacity")) else { return false };
     let own = [("min", "MinCapacity"), ("max", "MaxCapacity")]
         .map(|(word, name)| (word, action["ScalableTargetAction"].count(name)));
-    let (mut bounds, mut parts) = ([target.min, target.max], Vec::new());
+    let (mut bounds, mut parts) = ([min, max.max(min)], Vec::new());
     for ((word, count), bound) in own.into_iter().zip(&mut bounds) {
         if let Some(count) = count {
             *bound = count;
@@ -236,7 +354,7 @@ pub(crate) fn fire_action(apply: &mut Apply<'_>, firing: &TimetableFiring) {
         }
     }
     if parts.is_empty() {
-        return;
+        return false;
     }
     let (change, is_valid) = (parts.join(" and "), bounds[0] <= bounds[1]);
     let (status, message) = match is_valid {
@@ -245,11 +363,10 @@ pub(crate) fn fire_action(apply: &mut Apply<'_>, firing: &TimetableFiring) {
     };
     let cause = format!("scheduled action name {} was triggered", action.text("ScheduledActionName"));
     let fields = json!({ "Description": format!("Setting {change}"), "Cause": cause, "StatusCode": status, "StatusMessage": message });
-    activities::record(apply, &target.id, fields);
+    activities::record(apply, &target, fields);
     if is_valid {
-        [target.min, target.max] = bounds;
-        (target.fields["MinCapacity"], target.fields["MaxCapacity"]) = (json!(target.min), json!(target.max));
-        resource::save(apply, &name_of(TARGETS, &target.id), &target.fields);
-        target.enforce_bounds(apply);
+        (target["MinCapacity"], target["MaxCapacity"]) = (json!(bounds[0]), json!(bounds[1]));
+        resource::save(apply, &target_of(&target), &target);
     }
+    is_valid
 }
