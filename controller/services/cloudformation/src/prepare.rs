@@ -123,13 +123,21 @@ fn prepare(leader: &Proposer<'_>, operation: &str, request: &mut Value) -> Resul
 /// Under the setting `like_aws`, AWS's clients get AWS's own message about a template, without the line or the parser's explanation.
 /// Drydock's command line always sends [`FILES`].
 pub(crate) fn worded(state: &State, has_files: bool, mut error: AwsError) -> AwsError {
-    if state.settings().like_aws
-        && !has_files
-        && let Some((text, rest)) = error.message.rsplit_once(" (line ")
+    if !state.settings().like_aws || has_files {
+        return error;
+    }
+    if let Some((text, rest)) = error.message.rsplit_once(" (line ")
         && let Some((position, _)) = rest.split_once(')')
     {
         // AWS gives a position only for a mistake in the syntax.
         error.message = if position.contains("column") { format!("{text} (line {position})") } else { text.to_owned() };
+    }
+    // For a type that AWS has, the explanation stays, because the refusal is Drydock's own.
+    if let Some((start, _)) = error.message.split_once("]. ")
+        && let Some((_, names)) = start.split_once("Unrecognized resource types: [")
+        && !names.split(", ").any(crate::catalog::has)
+    {
+        error.message = format!("{start}]");
     }
     error
 }
@@ -301,7 +309,7 @@ impl Proposer<'_> {
         let [tags, topics] =
             ["Tags", "NotificationARNs"].map(|field| items(request.get(field).unwrap_or(&before[field])));
         if tags.len() > drydock_kit::tags::TAGS_MAX {
-            return Err(invalid(Aws, "A stack can have at most 50 tags."));
+            return Err(invalid(Aws, "Tags must have length less than or equal to 50"));
         }
         let (parameters, previous_parameters) = (items(&request["Parameters"]), items(&before["Parameters"]));
         let inputs =

@@ -2,15 +2,17 @@
 
 use drydock_kit::Origin::{self, Aws, Gap};
 use drydock_kit::resources::{items, text};
+use drydock_kit::table::rows::set;
 use drydock_kit::{AwsError, Concern, Query, Restriction};
 use serde_json::Value;
 
-use crate::proto::state::Stack;
+use crate::api::change_sets;
+use crate::proto::state::{Stack, StackChangeSet};
 use crate::store::REVIEW;
 use crate::types::NESTED_STACK;
 use crate::{invalid, json, policy};
 
-pub(crate) const ALL: &[&Restriction] = &[&POLICY, &TRIGGERS, &ROLE, &SUMMARY_IN_REVIEW];
+pub(crate) const ALL: &[&Restriction] = &[&POLICY, &TRIGGERS, &ROLE, &SUMMARY_IN_REVIEW, &TWO_CHOICES_ON_FAILURE];
 
 const DEPLOYMENTS: &[&str] =
     &["cloudformation:CreateChangeSet", "cloudformation:CreateStack", "cloudformation:UpdateStack"];
@@ -61,6 +63,29 @@ const SUMMARY_IN_REVIEW: Restriction = Restriction {
     concerns: Concern::Request,
     stands: |query, name| find(query, name).is_some(),
 };
+
+const TWO_CHOICES_ON_FAILURE: Restriction = Restriction {
+    name: "cloudformation-two-choices-on-failure",
+    operations: &["cloudformation:ExecuteChangeSet"],
+    resource_type: NESTED_STACK,
+    resource: |query, request| executed_without_rollback(query, request).map(|(stack, _)| stack.name),
+    judge: |query, request| match executed_without_rollback(query, request) {
+        Some((_, change_set)) if json(&change_set.options)["OnStackFailure"].is_string() => Err(invalid(
+            Aws,
+            "Either DisableRollback or OnStackFailure can be specified, but not both. Validation error as OnStackFailure \
+             parameter was specified during CreateChangeSet.",
+        )),
+        _ => Ok(()),
+    },
+    concerns: Concern::Request,
+    stands: |query, name| find(query, name).is_some(),
+};
+
+/// The change set of a request that has `DisableRollback`, with its stack.
+fn executed_without_rollback(query: &Query<'_>, request: &Value) -> Option<(Stack, StackChangeSet)> {
+    let found = change_sets::find(query.state, query.scope, &set(request.clone())).ok();
+    found.filter(|_| request["DisableRollback"] == true)
+}
 
 fn find(query: &Query<'_>, name: &str) -> Option<Stack> {
     Stack::find(query.state, query.scope, name)

@@ -17,7 +17,7 @@ use crate::{invalid, json};
 const CHANGE_SETS_MAX: usize = 100;
 
 /// The change set that a request names, by its ARN or with its stack.
-pub(super) fn find(state: &State, scope: &Scope, given: &Members) -> Result<(Stack, StackChangeSet), AwsError> {
+pub(crate) fn find(state: &State, scope: &Scope, given: &Members) -> Result<(Stack, StackChangeSet), AwsError> {
     let (name, stack) = (field(given, "ChangeSetName"), field(given, "StackName"));
     let found = match (name.starts_with("arn:"), Stack::find(state, scope, &stack)) {
         (true, _) => state.documents_by::<StackChangeSet>(scope, &name).pop().map(|(_, set)| set),
@@ -39,11 +39,13 @@ pub(super) fn create(apply: &mut Apply<'_>, given: &Members) -> Answered {
     let Some(proposal) = proposal else {
         return Ok(answer(json!({ "Id": known.map(|set| set.id), "StackId": stack.id })));
     };
-    if known.is_some_and(|set| !set.is_executed && !set.is_obsolete) {
+    if let Some(known) = known.filter(|set| !set.is_executed && !set.is_obsolete) {
+        let has_other_template = known.plan.zip(proposal.plan).is_some_and(|(old, new)| old.body != new.body);
+        let attribute = if has_other_template { "Template" } else { "ClientToken" };
         return Err(refused(
             Aws,
             "AlreadyExistsException",
-            format!("ChangeSet {name} cannot be created due to a mismatch with existing attribute ClientToken"),
+            format!("ChangeSet {name} cannot be created due to a mismatch with existing attribute {attribute}"),
         ));
     }
     if apply.state.count_documents::<StackChangeSet>(apply.scope, &stack.path("")) >= CHANGE_SETS_MAX {

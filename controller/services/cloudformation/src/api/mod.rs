@@ -1,6 +1,6 @@
 //! CloudFormation's operations, and the rules that several of them share.
 
-mod change_sets;
+pub(crate) mod change_sets;
 mod reads;
 mod refactors;
 mod sets;

@@ -113,12 +113,23 @@ fn compile_with(
     let needs =
         compiled.resources.iter().map(|one| (one.logical_id.clone(), one.needs.iter().cloned().collect())).collect();
     let rank = rank(&needs).map_err(|cycle| {
-        Problem::new(Aws, format!("Circular dependency between resources: [{}]", cycle.join(", ")))
+        Problem::new(Aws, format!("Circular dependency between resources: [{}]", in_hash_order(&cycle).join(", ")))
             .within(&cycle[0])
             .within("Resources")
     })?;
     compiled.resources.sort_by_key(|one| rank[&one.logical_id]);
     Ok(compiled)
+}
+
+/// AWS's messages list names in the order of Java's `HashSet`, which has 16 buckets or more and fills three quarters of them.
+fn in_hash_order(names: &[String]) -> Vec<&str> {
+    let buckets = (names.len() * 4).div_ceil(3).next_power_of_two().max(16);
+    let mut ordered: Vec<&str> = names.iter().map(String::as_str).collect();
+    ordered.sort_by_key(|name| {
+        let hash = name.encode_utf16().fold(0_u32, |hash, unit| hash.wrapping_mul(31).wrapping_add(unit.into()));
+        (hash ^ (hash >> 16)) as usize % buckets
+    });
+    ordered
 }
 
 /// Expands the loops and decides the conditions for a transform that follows `AWS::LanguageExtensions`.

@@ -42,8 +42,9 @@ pub(crate) fn parse(text: &str) -> Result<(Value, Vec<String>), String> {
     let parsed = match text.trim_start().starts_with('{').then(|| serde_json::from_str(text)) {
         Some(Ok(value)) => (value, Vec::new()),
         Some(Err(error)) => {
-            // AWS gives the position after the wrong character.
-            return Err(format!("JSON not well-formed. (line {}, column {})", error.line(), error.column() + 1));
+            // AWS calls a text without the closing brace YAML, and gives the position after the wrong character.
+            let language = if text.trim_end().ends_with('}') { "JSON" } else { "YAML" };
+            return Err(format!("{language} not well-formed. (line {}, column {})", error.line(), error.column() + 1));
         }
         None => yaml()?,
     };
