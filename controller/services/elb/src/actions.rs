@@ -15,7 +15,7 @@ use drydock_state::command::{SCHEMA_KEPT_DATA, SCHEMA_STRICTER};
 use crate::authentication::{self, authenticates};
 use crate::conditions::repeated;
 use crate::quotas::{GROUPS_OF_ACTION_MAX, GROUPS_OF_LOAD_BALANCER_MAX};
-use crate::refusals::{check_range, constraint, invalid, not_one_of};
+use crate::refusals::{check_range, constraint, invalid, not_one_of, reworded};
 use crate::target_group_attributes::is_sticky;
 
 /// Seconds for which clients may stay with a target group: a week.
@@ -68,8 +68,11 @@ impl ActionContext<'_> {
             [] => return Err(invalid(Aws, "An action must be specified")),
             [one] => one,
             [first, second, ..] => {
-                let [first, second] =
-                    [first, second].map(|one| ActionTypeEnum::spelling(one.r#type().into()).unwrap_or_default());
+                // AWS names a forward last, wherever the request has it.
+                let forward_last =
+                    if first.r#type() == ActionTypeEnum::Forward { [second, first] } else { [first, second] };
+                let [first, second] = reworded(self.schema, [first, second], forward_last)
+                    .map(|one| ActionTypeEnum::spelling(one.r#type().into()).unwrap_or_default());
                 return Err(wrong(
                     Aws,
                     match first == second {
@@ -130,8 +133,12 @@ impl ActionContext<'_> {
             }
         };
         if groups.len() > GROUPS_OF_ACTION_MAX {
-            let text = format!("An action can forward to at most '{GROUPS_OF_ACTION_MAX}' target groups");
-            return Err(refused(Aws, "TooManyTargetGroupsException", text));
+            let earlier = format!("An action can forward to at most '{GROUPS_OF_ACTION_MAX}' target groups");
+            return Err(reworded(
+                self.schema,
+                refused(Aws, "TooManyTargetGroupsException", earlier),
+                invalid(Aws, format!("You cannot specify more than {GROUPS_OF_ACTION_MAX} target groups per action")),
+            ));
         }
         for (at, group) in groups.iter().enumerate() {
             check_range(group.weight, "forwardConfig.targetGroups.member.weight", 0..=999)?;

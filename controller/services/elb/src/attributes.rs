@@ -3,7 +3,7 @@
 //! what they miss.
 
 use drydock_kit::Origin::{Aws, Gap};
-use drydock_kit::{AwsError, SCHEMA_KEPT_DATA};
+use drydock_kit::{AwsError, SCHEMA_FAIR_STORES, SCHEMA_KEPT_DATA};
 use drydock_proto::elasticloadbalancingv2::{ListenerAttribute, LoadBalancerAttribute, TargetGroupAttribute};
 
 use crate::refusals::{constraint, invalid, unfit};
@@ -152,6 +152,9 @@ impl<T> Owner<'_, T> {
             }
             let Some(value) = takes.read(value) else {
                 let wish = takes.in_words();
+                if matches!(takes, Takes::Switch) && schema >= SCHEMA_FAIR_STORES {
+                    return Err(invalid(Aws, format!("The value of '{key}' must be {wish}, but was '{value}'")));
+                }
                 return Err(invalid(Aws, format!("{noun} attribute '{key}' must be {wish}, and not '{value}'")));
             };
             set.retain(|known| known.key() != key);

@@ -2,14 +2,14 @@
 
 use std::ops::RangeInclusive;
 
-use drydock_kit::AwsError;
 use drydock_kit::Origin::Aws;
+use drydock_kit::{AwsError, SCHEMA_FAIR_STORES};
 use drydock_proto::elasticloadbalancingv2::{
     CreateTargetGroupInput, Matcher, ModifyTargetGroupInput, ProtocolEnum, TargetGroup, TargetTypeEnum,
 };
 use drydock_proto::json::WireEnum as _;
 
-use crate::refusals::{check_range, invalid, unfit};
+use crate::refusals::{check_range, invalid, reworded, unfit};
 
 /// Characters of a path, and of a matcher.
 const TEXT_CHARS_MAX: usize = 1_024;
@@ -62,7 +62,7 @@ fn is_application_s(group: &TargetGroup) -> bool {
 
 /// A group with the check that it gets if its request describes none.
 pub(super) fn with_defaults(mut group: TargetGroup) -> Result<TargetGroup, AwsError> {
-    Wish::from(&ModifyTargetGroupInput::default()).carry_out(&mut group)?;
+    Wish::from(&ModifyTargetGroupInput::default()).carry_out(&mut group, SCHEMA_FAIR_STORES)?;
     Ok(group)
 }
 
@@ -71,7 +71,7 @@ impl Wish<'_> {
     ///
     /// # Errors
     /// A value is outside its bounds, or the check isn't there for groups of this protocol.
-    pub(super) fn carry_out(&self, group: &mut TargetGroup) -> Result<(), AwsError> {
+    pub(super) fn carry_out(&self, group: &mut TargetGroup, schema: u32) -> Result<(), AwsError> {
         check_range(self.interval, "healthCheckIntervalSeconds", 5..=300)?;
         check_range(self.timeout, "healthCheckTimeoutSeconds", 2..=120)?;
         check_range(self.healthy, "healthyThresholdCount", 2..=10)?;
@@ -82,7 +82,7 @@ impl Wish<'_> {
             group.health_check_timeout_seconds = self.timeout.or(group.health_check_timeout_seconds).or(Some(30));
             group.healthy_threshold_count = self.healthy.or(group.healthy_threshold_count).or(Some(5));
             group.unhealthy_threshold_count = self.unhealthy.or(group.unhealthy_threshold_count).or(Some(2));
-            return self.with_answer(group);
+            return self.with_answer(group, schema);
         }
         if self.enabled == Some(false) {
             return Err(invalid(
@@ -108,7 +108,7 @@ impl Wish<'_> {
         if timeout >= interval && (is_application_s(group) || timeout > interval) {
             return Err(invalid(Aws, "Health check interval must be greater than the timeout."));
         }
-        if is_tcp { self.without_answer(group) } else { self.with_answer(group) }
+        if is_tcp { self.without_answer(group) } else { self.with_answer(group, schema) }
     }
 
     fn set_protocol(&self, group: &mut TargetGroup) -> Result<(), AwsError> {
@@ -151,14 +151,16 @@ impl Wish<'_> {
         Ok(())
     }
 
-    fn with_answer(&self, group: &mut TargetGroup) -> Result<(), AwsError> {
+    fn with_answer(&self, group: &mut TargetGroup, schema: u32) -> Result<(), AwsError> {
         let is_grpc = group.protocol_version() == GRPC;
         let default = if is_grpc { "/AWS.ALB/healthcheck" } else { "/" };
         let path = self.path.or(group.health_check_path.as_deref()).unwrap_or(default).to_owned();
         let is_path =
             path.starts_with('/') && path.len() <= TEXT_CHARS_MAX && path.bytes().all(|b| b.is_ascii_graphic());
         if !is_path {
-            return Err(invalid(Aws, format!("Health check path '{path}' must begin with a '/'")));
+            let rest =
+                reworded(schema, "", " character and can only contain printable ASCII characters, without spaces");
+            return Err(invalid(Aws, format!("Health check path '{path}' must begin with a '/'{rest}")));
         }
         let (codes, default) = match (is_grpc, is_application_s(group)) {
             (true, _) => (0..=99, "12"),

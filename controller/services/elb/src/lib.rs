@@ -29,6 +29,7 @@ pub mod published;
 mod quotas;
 mod refusals;
 mod resource_types;
+mod restrictions;
 pub mod routing;
 mod rules;
 mod screening;
@@ -95,6 +96,7 @@ pub static SERVICE: Service = Service {
         (issuing::AUTHORITY, |apply, request| apply_message(apply, request, acm::keep_authority)),
     ],
     on_leader: screening::on_leader,
+    restrictions: &[&restrictions::REPEATED_CREATION],
     kinds: &[
         DocumentKind::of::<state::CertificateRow>(),
         DocumentKind::of::<state::CertificateAuthority>(),

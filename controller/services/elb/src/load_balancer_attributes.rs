@@ -1,7 +1,7 @@
 //! Attributes of load balancers.
 
-use drydock_kit::Origin::Aws;
-use drydock_kit::{Apply, AwsError, Query, Scope, State};
+use drydock_kit::Origin::{Aws, Gap};
+use drydock_kit::{Apply, AwsError, Query, SCHEMA_FAIR_STORES, Scope, State};
 use drydock_proto::elasticloadbalancingv2::{
     DescribeLoadBalancerAttributesInput, DescribeLoadBalancerAttributesOutput, LoadBalancer, LoadBalancerAttribute,
     LoadBalancerSchemeEnum, LoadBalancerTypeEnum, ModifyLoadBalancerAttributesInput,
@@ -88,8 +88,29 @@ pub(super) fn forget_attributes(apply: &mut Apply<'_>, arn: &str) {
     apply.remove_document::<DescribeLoadBalancerAttributesOutput>(apply.scope, arn);
 }
 
+/// The refusals for which load balancers have other words than listeners and target groups.
+fn check_asked(of: &LoadBalancer, asked: &LoadBalancerAttribute) -> Result<(), AwsError> {
+    let (key, given) = (asked.key(), asked.value());
+    let Some((_, takes, default)) = ALL.iter().find(|(known, ..)| *known == key) else { return Ok(()) };
+    match (default(of), takes) {
+        // An Application Load Balancer recognizes the keys of the other type, and says that it doesn't support them.
+        (None, _) if !is_application(of) => {
+            Err(invalid(Gap, format!("Load balancer attribute key '{key}' is not recognized")))
+        }
+        // AWS says "characters" although it compares numbers.
+        (Some(_), Number(least, _)) if given.parse::<i64>().is_ok_and(|number| number < *least) => {
+            Err(invalid(Aws, format!("The value of '{key}' cannot be less than {least} characters")))
+        }
+        _ if key == CROSS_ZONE && is_application(of) && given.eq_ignore_ascii_case("false") => {
+            Err(invalid(Aws, format!("The value for '{key}' must always be 'true' for an Application Load Balancer")))
+        }
+        _ => Ok(()),
+    }
+}
+
 /// Refuses values that don't go together, or that nothing here could obey.
 fn check(of: &LoadBalancer, before: &[LoadBalancerAttribute], after: &[LoadBalancerAttribute]) -> Result<(), AwsError> {
+    // Only entries before schema 8 get this far with such a value.
     if is_application(of) && value(after, CROSS_ZONE) != "true" {
         return Err(unfit(
             Aws,
@@ -124,6 +145,9 @@ pub(super) fn modify_load_balancer_attributes(
 ) -> Result<ModifyLoadBalancerAttributesOutput, AwsError> {
     let (scope, arn) = (apply.scope, request.load_balancer_arn());
     let of = load_balancer(apply.state, scope, arn)?;
+    if apply.schema >= SCHEMA_FAIR_STORES {
+        request.attributes.iter().try_for_each(|asked| check_asked(&of, asked))?;
+    }
     let owner = owner(&of);
     let before = set(apply.state, scope, arn);
     let all_before = owner.all(&before);

@@ -45,6 +45,16 @@ pub(super) fn load_balancer(state: &State, scope: &Scope, arn: &str) -> Result<L
     state.document(scope, arn).ok_or_else(missing)
 }
 
+/// The refusal of a request that can name several load balancers.
+pub(super) fn some_not_found(arns: &str) -> AwsError {
+    refused(Origin::missing(arns), "LoadBalancerNotFoundException", "One or more load balancers not found")
+}
+
+pub(super) fn duplicate_name(name: &str) -> AwsError {
+    let text = format!("A load balancer with the same name '{name}' exists, but with different settings");
+    refused(Aws, "DuplicateLoadBalancerNameException", text)
+}
+
 /// The type that is asked for, and what ARNs have for it.
 fn kind_of(request: &CreateLoadBalancerInput) -> Result<(LoadBalancerTypeEnum, &'static str), AwsError> {
     match request.r#type() {
@@ -117,8 +127,7 @@ pub(super) fn create_load_balancer(
         if is_same(known, &made) {
             return Ok(CreateLoadBalancerOutput { load_balancers: vec![known.clone()] });
         }
-        let text = format!("A load balancer with the same name '{name}' exists, but with different settings");
-        return Err(refused(Aws, "DuplicateLoadBalancerNameException", text));
+        return Err(duplicate_name(name));
     }
     let is_full = all.iter().filter(|one| one.r#type() == kind).count() >= LOAD_BALANCERS_MAX;
     let Some(address) = free_address(apply.state).filter(|_| !is_full) else {
@@ -162,11 +171,7 @@ pub(super) fn describe_load_balancers(
         return Err(refused(Origin::missing(&missing.join(", ")), "LoadBalancerNotFoundException", text));
     }
     if !lacks(arns, LoadBalancer::load_balancer_arn).is_empty() {
-        return Err(refused(
-            Origin::missing(&arns.join(", ")),
-            "LoadBalancerNotFoundException",
-            "One or more load balancers not found",
-        ));
+        return Err(some_not_found(&arns.join(", ")));
     }
     found.retain(|one| {
         (arns.is_empty() || arns.iter().any(|arn| arn == one.load_balancer_arn()))

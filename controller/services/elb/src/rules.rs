@@ -20,20 +20,19 @@ use crate::listeners::listener;
 use crate::load_balancers::load_balancer;
 use crate::pages::page;
 use crate::quotas::RULES_MAX;
-use crate::refusals::{check_range, invalid, missing};
+use crate::refusals::{check_range, invalid, missing, reworded};
 use crate::tags::{forget_tags, keep_tags, tagged};
 
 /// What answers have in place of a priority.
 const DEFAULT: &str = "default";
+const NOT_FOUND: &str = "One or more rules not found";
 const PRIORITIES: std::ops::RangeInclusive<i32> = 1..=50_000;
 
 fn rule(state: &State, scope: &Scope, arn: &str) -> Result<Rule, AwsError> {
     if !is_of(arn, "listener-rule") {
         return Err(invalid(Aws, format!("'{arn}' is not a valid listener rule ARN")));
     }
-    state
-        .document(scope, arn)
-        .ok_or_else(|| refused(Origin::missing(&arn), "RuleNotFoundException", "One or more rules not found"))
+    state.document(scope, arn).ok_or_else(|| refused(Origin::missing(&arn), "RuleNotFoundException", NOT_FOUND))
 }
 
 /// Whether a rule is there.
@@ -129,6 +128,10 @@ pub(super) fn create_rule(apply: &mut Apply<'_>, request: &CreateRuleInput) -> R
 
 pub(super) fn modify_rule(apply: &mut Apply<'_>, request: &ModifyRuleInput) -> Result<ModifyRuleOutput, AwsError> {
     let (scope, arn) = (apply.scope, request.rule_arn());
+    if is_of(arn, "listener-rule") && apply.state.document::<Rule>(scope, arn).is_none() {
+        let text = reworded(apply.schema, NOT_FOUND.to_owned(), format!("Rule '{arn}' not found"));
+        return Err(refused(Origin::missing(&arn), "RuleNotFoundException", text));
+    }
     let mut changed = rule(apply.state, scope, arn)?;
     if changed.is_default() {
         return Err(refused(Aws, "OperationNotPermittedException", format!("Default rule '{arn}' cannot be modified")));
@@ -187,7 +190,8 @@ pub(super) fn set_rule_priorities(
         check_range(pair.priority, "priority", PRIORITIES)?;
         let found = rule(apply.state, scope, arn)?;
         if found.is_default() {
-            let text = format!("The priority of default rule '{arn}' cannot be changed");
+            let earlier = format!("The priority of default rule '{arn}' cannot be changed");
+            let text = reworded(apply.schema, earlier.as_str(), "The priority of a default rule cannot be changed");
             return Err(refused(Aws, "OperationNotPermittedException", text));
         }
         let is_beside = |other: &&RulePriorityPair| listener_of(other.rule_arn()) == listener_of(arn);

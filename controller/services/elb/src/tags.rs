@@ -7,10 +7,11 @@ use drydock_proto::elasticloadbalancingv2::{
     AddTagsInput, AddTagsOutput, DescribeTagsInput, DescribeTagsOutput, RemoveTagsInput, RemoveTagsOutput, Tag,
     TagDescription,
 };
+use drydock_state::balancing::arns::is_of;
 
 use crate::listeners::listener;
-use crate::load_balancers::load_balancer;
-use crate::refusals::{invalid, missing};
+use crate::load_balancers::{load_balancer, some_not_found};
+use crate::refusals::{invalid, missing, reworded};
 use crate::rules::check_rule;
 use crate::target_groups::target_group;
 use crate::trust_stores::trust_store;
@@ -21,7 +22,10 @@ const RESOURCES_MAX: usize = 20;
 /// Refuses what isn't there, each kind by its own exception.
 fn check_there(state: &State, scope: &Scope, arn: &str) -> Result<(), AwsError> {
     match arn.rsplit(':').next().and_then(|path| path.split('/').next()) {
-        Some("loadbalancer") => load_balancer(state, scope, arn).map(drop),
+        Some("loadbalancer") => match load_balancer(state, scope, arn) {
+            Err(earlier) if is_of(arn, "loadbalancer") => Err(reworded(state.schema(), earlier, some_not_found(arn))),
+            found => found.map(drop),
+        },
         Some("targetgroup") => target_group(state, scope, arn).map(drop),
         Some("listener") => listener(state, scope, arn).map(drop),
         Some("listener-rule") => check_rule(state, scope, arn),
@@ -43,7 +47,7 @@ fn check_resources(state: &State, scope: &Scope, arns: &[String]) -> Result<(), 
     arns.iter().try_for_each(|arn| check_there(state, scope, arn))
 }
 
-fn tags_of(state: &State, scope: &Scope, arn: &str) -> Vec<Tag> {
+pub(super) fn tags_of(state: &State, scope: &Scope, arn: &str) -> Vec<Tag> {
     state.document::<TagDescription>(scope, arn).map(|found| found.tags).unwrap_or_default()
 }
 

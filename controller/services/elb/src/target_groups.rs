@@ -130,7 +130,7 @@ pub(super) fn create_target_group(
         TargetTypeEnum::Lambda if apply.schema >= SCHEMA_STRICTER => crate::functions::new_group(request)?,
         _ => check_kind(apply, request).and_then(|made| check_vpc(apply, request.vpc_id()).map(|()| made))?,
     };
-    Wish::from(request).carry_out(&mut made)?;
+    Wish::from(request).carry_out(&mut made, apply.schema)?;
     let tags = tagged(Vec::new(), &request.tags)?;
     (made.target_group_name, made.vpc_id) = (Some(name.to_owned()), request.vpc_id.clone());
     let all: Vec<TargetGroup> = apply.state.documents(scope, "");
@@ -171,7 +171,7 @@ pub(super) fn modify_target_group(
         ));
     }
     let mut changed = target_group(apply.state, scope, arn)?;
-    Wish::from(request).carry_out(&mut changed)?;
+    Wish::from(request).carry_out(&mut changed, apply.schema)?;
     apply.put_document(scope, arn, &changed);
     group_changed(apply);
     Ok(ModifyTargetGroupOutput { target_groups: vec![changed] })

@@ -137,8 +137,7 @@ fn attributes() {
             (set("{web}", "colour", "red"), "ValidationError: Load balancer attribute key 'colour' is not recognized"),
             (
                 set("{flat}", "idle_timeout.timeout_seconds", "120"),
-                "InvalidConfigurationRequestException: Load balancer attribute key 'idle_timeout.timeout_seconds' is not \
-                 supported on load balancers with type 'network'",
+                "ValidationError: Load balancer attribute key 'idle_timeout.timeout_seconds' is not recognized",
             ),
             (
                 set("{web}", "idle_timeout.timeout_seconds", "4001"),
@@ -151,8 +150,8 @@ fn attributes() {
             ),
             (
                 set("{web}", "load_balancing.cross_zone.enabled", "false"),
-                "InvalidConfigurationRequestException: Cross-zone load balancing is always enabled for load balancers with \
-                 type 'application'",
+                "ValidationError: The value for 'load_balancing.cross_zone.enabled' must always be 'true' for an Application \
+                 Load Balancer",
             ),
         ],
     );
