@@ -54,6 +54,7 @@ pub struct Services {
     kms: kms::Kms,
     messaging: messaging::Messaging,
     restrictions: restrictions::Restrictions,
+    storage: storage::Storage,
     workflows: stepfunctions::Workflows,
 }
 
@@ -71,7 +72,7 @@ impl Services {
         Self { traces: traces::Traces::new(traces), ..Self::default() }
     }
 
-    pub fn all(&self) -> [&dyn Hooks; 26] {
+    pub fn all(&self) -> [&dyn Hooks; 27] {
         [
             &self.certificates,
             &self.cloudwatch,
@@ -81,6 +82,7 @@ impl Services {
             &self.logs,
             &self.messaging,
             &self.restrictions,
+            &self.storage,
             &self.traces,
             &self.workflows,
             &apigateway::Apis,
@@ -91,10 +93,10 @@ impl Services {
             &ec2::Ec2,
             &elb::Ingress,
             &logs::firehose::Firehose,
+            &messaging::FormerLinks,
             &outbox::Outbox,
             &parameters::Parameters,
             &secrets::Secrets,
-            &storage::Storage,
             &storage::buckets::Buckets,
             &streams::Kinesis,
             &sts::Sts,

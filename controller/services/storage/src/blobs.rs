@@ -2,11 +2,12 @@
 //! an image's name means. Changes nothing.
 
 pub use drydock_kit::blobs::{BLOB_BYTES_MAX, Blob};
-use drydock_kit::table::{Records, Row};
-use drydock_kit::{Integration, Query, Scope, ServiceProblem, State};
+use drydock_kit::table::{Members, Records, Row};
+use drydock_kit::{AwsError, Integration, Query, Scope, ServiceProblem, State};
 use drydock_model::registry;
 
 use crate::ecr::images::{Address, Layer};
+use crate::ecr::uploads::{self, Upload};
 use crate::{dynamodb, ecr, s3};
 
 /// Writes of ECR's that only controllers make. A repository has a layer from now on: `repositoryName`, `blob`.
@@ -42,10 +43,27 @@ impl Integration for Stored {
         for scope in state.scopes() {
             let records = of_ecr(state, scope);
             all.extend(Layer::under(&records, "").map(|(_, layer)| layer.blob.digest));
+            all.extend(Upload::under(&records, "").flat_map(|(_, upload)| upload.parts).map(|part| part.digest));
             all.extend(s3::blobs(&records).map(|blob| blob.digest));
         }
         all
     }
+}
+
+/// The parts that a request of CompleteLayerUpload joins.
+///
+/// # Errors
+/// The upload is missing or empty.
+pub fn uploaded_parts(state: &State, scope: &Scope, request: &mut Members) -> Result<Vec<Blob>, AwsError> {
+    uploads::parts(&of_ecr(state, scope), request)
+}
+
+/// The layer that a request of GetDownloadUrlForLayer names.
+///
+/// # Errors
+/// The layer is missing, or too large for that operation.
+pub fn downloaded_layer(state: &State, scope: &Scope, request: &Members) -> Result<Blob, AwsError> {
+    uploads::downloaded(&of_ecr(state, scope), request)
 }
 
 /// Whether the registry was given out, or pushed to, under a host and port. `own`: the controllers' region.

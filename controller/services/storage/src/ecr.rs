@@ -4,13 +4,15 @@ pub(super) mod images;
 mod lifecycle;
 mod manifest;
 mod registry;
+pub(super) mod restrictions;
+pub(super) mod uploads;
 
 use drydock_kit::Origin::{self, Aws};
 use drydock_kit::Premise;
 use drydock_kit::table::rows::text;
 use drydock_kit::table::template::texts;
 use drydock_kit::table::{By, Does, Endpoint, Kind, Members, Operation, Pages, Records, Table, Tagging, WHOLE};
-use drydock_kit::{AwsError, Leader, Protocol, SCHEMA_KEPT_DATA, refused};
+use drydock_kit::{AwsError, Leader, Protocol, SCHEMA_FAIR_STORES, SCHEMA_KEPT_DATA, refused};
 pub(crate) use registry::TYPES;
 
 use crate::blobs::{EXPIRE, FORGET_LAYER, KEEP_ADDRESS, KEEP_LAYER};
@@ -19,6 +21,7 @@ const REPOSITORY: &str = "repository";
 const IMAGE: &str = "image";
 const LIFECYCLE: &str = "lifecycle policy";
 const POLICY: &str = "repository policy";
+const EXCLUSIONS: &str = "imageTagMutabilityExclusionFilters";
 
 pub(super) const TABLE: Table = Table {
     name: "ecr",
@@ -39,7 +42,7 @@ pub(super) const TABLE: Table = Table {
                 "imageScanningConfiguration": { "scanOnPush": false },
                 "encryptionConfiguration": { "encryptionType": "AES256" }
             }"#,
-            completed: |records, members| check_name(records, text(members, "repositoryName")),
+            completed: complete_repository,
             arn: "repositoryArn",
             missing: (
                 "RepositoryNotFoundException",
@@ -90,7 +93,8 @@ pub(super) const TABLE: Table = Table {
         in_registry("DescribeRepositories", Does::List, REPOSITORY, r#"{ "repositories": ["{*}"] }"#)
             .by(&[By::Named("repositoryNames", "repositoryName")]),
         in_registry("DeleteRepository", Does::Decide(images::delete_repository), REPOSITORY, "{}"),
-        in_registry("PutImageTagMutability", Does::Change, REPOSITORY, CHANGED),
+        in_registry("PutImageTagMutability", Does::Change, REPOSITORY, MUTABILITY)
+            .since(SCHEMA_FAIR_STORES, Some(&FORMER_MUTABILITY)),
         in_registry("PutImageScanningConfiguration", Does::Change, REPOSITORY, CHANGED),
         // The controller that is asked has the keys, and knows by which name it was asked.
         Operation::new("GetAuthorizationToken", Does::Answer(|_, _| Ok(Members::new())), REPOSITORY, "{}"),
@@ -98,17 +102,26 @@ pub(super) const TABLE: Table = Table {
         in_registry("BatchGetImage", Does::Answer(images::get), IMAGE, "{}"),
         in_registry("BatchDeleteImage", Does::Decide(images::delete), IMAGE, "{}"),
         in_registry("BatchCheckLayerAvailability", Does::Answer(images::check_layers), IMAGE, "{}"),
+        in_registry("InitiateLayerUpload", Does::Decide(uploads::initiate), IMAGE, "{}")
+            .since(SCHEMA_FAIR_STORES, None),
+        in_registry("UploadLayerPart", Does::Decide(uploads::add_part), IMAGE, "{}")
+            .on_leader(uploads::require_blob)
+            .since(SCHEMA_FAIR_STORES, None),
+        in_registry("CompleteLayerUpload", Does::Decide(uploads::complete), IMAGE, "{}")
+            .on_leader(uploads::require_blob)
+            .since(SCHEMA_FAIR_STORES, None),
+        in_registry("GetDownloadUrlForLayer", Does::Answer(uploads::download), IMAGE, "{}"),
         in_registry("DescribeImages", Does::Answer(images::describe), IMAGE, "{}"),
         in_registry("ListImages", Does::Answer(images::list), IMAGE, "{}"),
         in_registry("ListImageReferrers", Does::Answer(images::list_referrers), IMAGE, "{}"),
         Operation::new("PutLifecyclePolicy", Does::Decide(images::put_policy), LIFECYCLE, "{}")
             .on_leader(screen_patterns)
             .prepared(check_policy),
-        in_registry("GetLifecyclePolicy", Does::Get, LIFECYCLE, POLICY_TEXT),
-        in_registry("DeleteLifecyclePolicy", Does::Delete, LIFECYCLE, POLICY_TEXT),
+        Operation::new("GetLifecyclePolicy", Does::Get, LIFECYCLE, POLICY_TEXT).prepared(check_repository),
+        in_registry("DeleteLifecyclePolicy", Does::Delete, LIFECYCLE, POLICY_TEXT).on_leader(require_repository),
         in_registry("SetRepositoryPolicy", Does::Put, POLICY, POLICY_TEXT).on_leader(screen_repository_policy),
-        in_registry("GetRepositoryPolicy", Does::Get, POLICY, POLICY_TEXT),
-        in_registry("DeleteRepositoryPolicy", Does::Delete, POLICY, POLICY_TEXT),
+        Operation::new("GetRepositoryPolicy", Does::Get, POLICY, POLICY_TEXT).prepared(check_repository),
+        in_registry("DeleteRepositoryPolicy", Does::Delete, POLICY, POLICY_TEXT).on_leader(require_repository),
         Operation::added(
             "PutRegistryScanningConfiguration",
             Does::Decide(registry::put_scanning),
@@ -185,7 +198,7 @@ const fn in_registry(name: &'static str, does: Does, kind: &'static str, answer:
 /// Refuses a request for another account's registry, or for a name that no repository can have.
 fn check_request(records: &Records<'_>, given: &mut Members) -> Result<(), AwsError> {
     let mut names = ["repositoryName", "repositoryNames"].into_iter().flat_map(|member| texts(given.get(member)));
-    names.try_for_each(|name| check_name(records, name))?;
+    names.try_for_each(check_name)?;
     let (asked, own) = (text(given, "registryId"), &records.scope.account);
     if asked.is_empty() || asked == own {
         return Ok(());
@@ -194,31 +207,55 @@ fn check_request(records: &Records<'_>, given: &mut Members) -> Result<(), AwsEr
     Err(refused(Origin::Given(Premise::Scope), "AccessDeniedException", why))
 }
 
-fn check_policy(records: &Records<'_>, given: &mut Members) -> Result<(), AwsError> {
+/// A request about a policy learns of a missing repository first.
+fn check_repository(records: &Records<'_>, given: &mut Members) -> Result<(), AwsError> {
     check_request(records, given)?;
-    images::repository(records, text(given, "repositoryName"))?;
-    lifecycle::check_members(text(given, "lifecyclePolicyText")).map_err(|why| invalid_policy(records, &why))
+    images::repository(records, text(given, "repositoryName")).map(drop)
 }
 
-fn screen_patterns(leader: &Leader<'_>, request: &mut Members) -> Result<(), AwsError> {
-    let records = Records::new(&TABLE, leader.state, leader.scope);
-    lifecycle::check_patterns(text(request, "lifecyclePolicyText")).map_err(|why| invalid_policy(&records, &why))
+fn require_repository(leader: &Leader<'_>, request: &mut Members) -> Result<(), AwsError> {
+    check_repository(&Records::new(&TABLE, leader.state, leader.scope), request)
+}
+
+fn has_exclusions(mutability: &str) -> bool {
+    mutability.ends_with("_WITH_EXCLUSION")
+}
+
+/// A repository that changes to a mutability without exclusions loses its filters.
+fn complete_repository(records: &Records<'_>, repository: &mut Members) -> Result<(), AwsError> {
+    if records.state.schema() >= SCHEMA_FAIR_STORES && !has_exclusions(text(repository, "imageTagMutability")) {
+        repository.remove(EXCLUSIONS);
+    }
+    check_name(text(repository, "repositoryName"))
+}
+
+fn check_policy(records: &Records<'_>, given: &mut Members) -> Result<(), AwsError> {
+    check_repository(records, given)?;
+    lifecycle::check_members(text(given, "lifecyclePolicyText")).map_err(|why| invalid_policy(&why))
+}
+
+fn screen_patterns(_: &Leader<'_>, request: &mut Members) -> Result<(), AwsError> {
+    lifecycle::check_patterns(text(request, "lifecyclePolicyText")).map_err(|why| invalid_policy(&why))
 }
 
 fn screen_repository_policy(_: &Leader<'_>, request: &mut Members) -> Result<(), AwsError> {
-    let message =
-        "Invalid parameter at 'PolicyText' failed to satisfy constraint: 'Invalid repository policy provided'";
     serde_json::from_str::<Members>(text(request, "policyText"))
         .map(drop)
-        .map_err(|_| refused(Aws, "InvalidParameterException", message))
+        .map_err(|_| invalid_parameter("PolicyText", "Invalid repository policy provided"))
 }
 
-fn invalid_policy(records: &Records<'_>, why: &str) -> AwsError {
-    records.invalid(Aws, format!("Invalid parameter at 'LifecyclePolicyText' failed to satisfy constraint: '{why}'"))
+/// ECR's words for a field that breaks a constraint.
+fn invalid_parameter(field: &str, constraint: &str) -> AwsError {
+    let message = format!("Invalid parameter at '{field}' failed to satisfy constraint: '{constraint}'");
+    refused(Aws, "InvalidParameterException", message)
+}
+
+fn invalid_policy(why: &str) -> AwsError {
+    invalid_parameter("LifecyclePolicyText", why)
 }
 
 /// Only what Docker takes for a name.
-fn check_name(records: &Records<'_>, name: &str) -> Result<(), AwsError> {
+fn check_name(name: &str) -> Result<(), AwsError> {
     let is_plain = |letter: char| letter.is_ascii_lowercase() || letter.is_ascii_digit();
     let is_joint = |joint: &str| matches!(joint, "." | "_" | "__") || joint.bytes().all(|byte| byte == b'-');
     let is_part =
@@ -230,8 +267,7 @@ fn check_name(records: &Records<'_>, name: &str) -> Result<(), AwsError> {
     } else {
         return Ok(());
     };
-    Err(records
-        .invalid(Aws, format!("Invalid parameter at 'repositoryName' failed to satisfy constraint: '{constraint}'")))
+    Err(invalid_parameter("repositoryName", constraint))
 }
 
 /// What changing one answers.
@@ -241,6 +277,14 @@ const CHANGED: &str = r#"{
     "imageTagMutability": "{imageTagMutability}",
     "imageScanningConfiguration": "{imageScanningConfiguration}"
 }"#;
+const MUTABILITY: &str = r#"{
+    "registryId": "{registryId}",
+    "repositoryName": "{repositoryName}",
+    "imageTagMutability": "{imageTagMutability}",
+    "imageTagMutabilityExclusionFilters": "{imageTagMutabilityExclusionFilters}"
+}"#;
+/// Stacks have stored the responses of entries before schema 8, which lack the filters.
+const FORMER_MUTABILITY: Operation = in_registry("PutImageTagMutability", Does::Change, REPOSITORY, CHANGED);
 /// A policy, of either kind.
 const POLICY_TEXT: &str = r#"{
     "registryId": "{registryId}",

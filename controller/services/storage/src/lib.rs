@@ -59,6 +59,8 @@ pub static SERVICE: Service = Service {
         &policy_rules::TABLE,
         &policy_rules::REPOSITORY,
         &policy_rules::REGISTRY,
+        &ecr::restrictions::RESERVED_TAGS,
+        &ecr::restrictions::TAG_EXCLUSIONS,
         &dynamodb::restrictions::DEFINITION,
         &dynamodb::restrictions::UPDATE,
         &s3::buckets::LOCATION,

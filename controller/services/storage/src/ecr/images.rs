@@ -10,13 +10,14 @@ use drydock_kit::table::template::{at, seconds, texts};
 use drydock_kit::table::{Answered, Change, Decided, Does, Members, Operation, Records, Row, changes};
 use drydock_kit::{AwsError, Millis, Next, Timer, refused, table};
 use drydock_policy::wildcard::matches_stars;
-use drydock_state::command::{SCHEMA_KEPT_DATA, SCHEMA_STRICTER};
+use drydock_state::command::{SCHEMA_FAIR_STORES, SCHEMA_KEPT_DATA, SCHEMA_STRICTER};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::lifecycle::{INVALID, Policy};
 use super::manifest::Manifest;
-use super::{LIFECYCLE, POLICY_TEXT, REPOSITORY, invalid_policy};
+use super::uploads::Upload;
+use super::{EXCLUSIONS, LIFECYCLE, POLICY_TEXT, REPOSITORY, has_exclusions, invalid_parameter, invalid_policy};
 use crate::blobs::{Blob, EXPIRE};
 
 /// Images of a repository.
@@ -95,7 +96,7 @@ pub(crate) fn repository(records: &Records<'_>, name: &str) -> Result<Members, A
 }
 
 /// What the names of a repository's rows begin with.
-fn within(repository: &str) -> String {
+pub(super) fn within(repository: &str) -> String {
     format!("{repository}\0")
 }
 
@@ -113,6 +114,11 @@ impl<'a> Repository<'a> {
 
     fn keep(&self, image: &Image) -> Change {
         image.put(&self.row(&image.manifest.digest))
+    }
+
+    /// Stacks and workflows store the refusals of their calls, so entries before schema 8 keep the `earlier` form.
+    fn reworded<T>(&self, earlier: T, current: T) -> T {
+        if self.records.state.schema() < SCHEMA_FAIR_STORES { earlier } else { current }
     }
 
     fn place(&self) -> String {
@@ -144,14 +150,19 @@ impl<'a> Repository<'a> {
 
     fn ids<'b>(&self, given: &'b Members) -> Result<&'b [Value], AwsError> {
         let ids = items(given, "imageIds");
-        let many = || self.records.invalid(Aws, format!("imageIds can name at most {BATCH_MAX} images."));
-        if ids.len() > BATCH_MAX { Err(many()) } else { Ok(ids) }
+        if ids.len() <= BATCH_MAX {
+            return Ok(ids);
+        }
+        Err(self.reworded(
+            self.records.invalid(Aws, format!("imageIds can name at most {BATCH_MAX} images.")),
+            invalid_parameter("imageIds", &format!("Member must have length less than or equal to {BATCH_MAX}")),
+        ))
     }
 
     fn is_immutable(&self, tag: &str) -> bool {
         let mutability = text(&self.members, "imageTagMutability");
-        let mut filters = items(&self.members, "imageTagMutabilityExclusionFilters").iter();
-        let is_excluded = mutability.ends_with("_WITH_EXCLUSION")
+        let mut filters = items(&self.members, EXCLUSIONS).iter();
+        let is_excluded = has_exclusions(mutability)
             && filters.any(|one| matches_stars(one["filter"].as_str().unwrap_or_default(), tag));
         mutability.starts_with("IMMUTABLE") != is_excluded
     }
@@ -160,8 +171,19 @@ impl<'a> Repository<'a> {
     fn check_parts(&self, manifest: &Manifest) -> Result<(), AwsError> {
         let has =
             |blob: &&Blob| Layer::get(&self.records, &self.row(&blob.digest)).is_some_and(|one| one.blob == **blob);
-        if let Some(Blob { digest, size }) = manifest.blobs.iter().find(|blob| !has(blob)) {
-            let text = format!("The layer {digest} of {size} bytes does not exist in {}", self.place());
+        let missing: Vec<&Blob> = manifest.blobs.iter().filter(|blob| !has(blob)).collect();
+        if let Some(Blob { digest, size }) = missing.first() {
+            let digests: Vec<&str> = missing.iter().map(|blob| blob.digest.as_str()).collect();
+            let text = self.reworded(
+                format!("The layer {digest} of {size} bytes does not exist in {}", self.place()),
+                format!(
+                    "Layers with digests '[{}]' required for pushing image into repository with name '{}' in the registry with id \
+                     '{}' do not exist",
+                    digests.join(", "),
+                    self.name,
+                    self.records.scope.account
+                ),
+            );
             return Err(refused(Origin::missing(&digest), "LayersNotFoundException", text));
         }
         let is_here = |digest: &&String| self.images.iter().any(|image| image.manifest.digest == **digest);
@@ -169,6 +191,34 @@ impl<'a> Repository<'a> {
             let text = format!("The image {digest} does not exist in {}", self.place());
             Err(refused(Origin::missing(&digest), "ReferencedImagesNotFoundException", text))
         })
+    }
+
+    fn wrong_digest(&self, manifest: &Manifest, given: &str) -> AwsError {
+        let (name, account) = (&self.name, &self.records.scope.account);
+        let text = self.reworded(
+            format!("The digest of the manifest is {}, and not the one that was given.", manifest.digest),
+            format!(
+                "The image with digest '{given}' in repository '{name}' and registry ID '{account}' does not match the image digest \
+                 that Amazon ECR has calculated."
+            ),
+        );
+        refused(Aws, "ImageDigestDoesNotMatchException", text)
+    }
+
+    fn already_there(&self, manifest: &Manifest, tag: Option<&str>) -> AwsError {
+        let (digest, name, account) = (&manifest.digest, &self.name, &self.records.scope.account);
+        let untagged = format!("Image with digest '{digest}' already exists in {}", self.place());
+        let text = match tag {
+            None => untagged,
+            Some(tag) => self.reworded(
+                untagged,
+                format!(
+                    "Image with digest '{digest}' and tag '{tag}' already exists in the repository with name '{name}' in registry \
+                     with id '{account}'"
+                ),
+            ),
+        };
+        refused(Aws, "ImageAlreadyExistsException", text)
     }
 
     /// Removes an image. Its layers stay for a while: a push that is under way may have been told that they are here.
@@ -200,7 +250,7 @@ impl<'a> Repository<'a> {
         }
     }
 
-    /// Layers that no image has had for a while go, and then the images that the policy has no use for.
+    /// Abandoned uploads and layers that no image has had for a while go, and then the images that the policy has no use for.
     fn expire(mut self) -> Vec<Change> {
         let blobs = self.images.iter().flat_map(|image| &image.manifest.blobs);
         let wanted: BTreeSet<&str> = blobs.map(|blob| blob.digest.as_str()).collect();
@@ -209,6 +259,7 @@ impl<'a> Repository<'a> {
             .filter(|(digest, layer)| is_over(layer) && !wanted.contains(digest.as_str()))
             .map(|(digest, _)| Layer::remove(&self.row(&digest)))
             .collect();
+        changes.extend(Upload::abandoned(&self.records, &self.name));
         self.obey(self.policy().as_ref(), &mut changes);
         changes
     }
@@ -267,10 +318,9 @@ pub(super) fn put(records: &Records<'_>, given: &Members) -> Result<Decided, Aws
     let manifest = Manifest::read(text(given, "imageManifest"), text(given, "imageManifestMediaType"));
     let manifest =
         manifest.map_err(|why| records.invalid(Aws, format!("Invalid parameter at 'ImageManifest': {why}")))?;
-    let (tag, place) = (given.get("imageTag").and_then(Value::as_str), repository.place());
+    let tag = given.get("imageTag").and_then(Value::as_str);
     if given.get("imageDigest").is_some_and(|digest| *digest != *manifest.digest) {
-        let text = format!("The digest of the manifest is {}, and not the one that was given.", manifest.digest);
-        return Err(refused(Aws, "ImageDigestDoesNotMatchException", text));
+        return Err(repository.wrong_digest(&manifest, text(given, "imageDigest")));
     }
     if !tag.is_none_or(is_tag) {
         return Err(
@@ -280,8 +330,7 @@ pub(super) fn put(records: &Records<'_>, given: &Members) -> Result<Decided, Aws
     let known = repository.find(&json!({ "imageDigest": manifest.digest }));
     let holder = repository.find(&json!({ "imageTag": tag }));
     if known.is_some() && (tag.is_none() || holder == known) {
-        let text = format!("Image with digest '{}' already exists in {place}", manifest.digest);
-        return Err(refused(Aws, "ImageAlreadyExistsException", text));
+        return Err(repository.already_there(&manifest, tag));
     }
     if let Some(tag) = tag.filter(|tag| holder.is_some() && repository.is_immutable(tag)) {
         let text = format!(
@@ -508,7 +557,7 @@ pub(crate) const EXPIRY: Timer = table::timer("ecr/repository/", |row, query| {
 pub(super) fn put_policy(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     let mut repository = Repository::of(records, given)?;
     let policy = Policy::read(text(given, "lifecyclePolicyText"));
-    let policy = policy.map_err(|why| invalid_policy(records, &format!("{INVALID}: {why}")))?;
+    let policy = policy.map_err(|why| invalid_policy(&format!("{INVALID}: {why}")))?;
     let put = Operation::new("PutLifecyclePolicy", Does::Put, LIFECYCLE, POLICY_TEXT);
     let (mut changes, answer) = changes::decide(*records, &put, given)?;
     repository.obey(Some(&policy), &mut changes);
@@ -528,5 +577,6 @@ pub(super) fn delete_repository(records: &Records<'_>, given: &Members) -> Resul
     let (mut changes, answer) = changes::decide(*records, &delete, given)?;
     changes.extend(Image::remove_under(records, &within(&repository.name)));
     changes.extend(Layer::remove_under(records, &within(&repository.name)));
+    changes.extend(Upload::remove_under(records, &within(&repository.name)));
     Ok((changes, answer))
 }
