@@ -22,8 +22,8 @@ const CLOUD_MAP: &[Row] = &[
 
 const ROUTE_53: &[Row] = &[
     on(
-        "CreateHealthCheck CreateHostedZone CreateReusableDelegationSet ListHealthChecks ListHostedZones* \
-         ListReusableDelegationSets",
+        "CreateHealthCheck CreateHostedZone CreateReusableDelegationSet GetHostedZoneCount ListHealthChecks \
+         ListHostedZones* ListReusableDelegationSets",
         &[],
     ),
     on("*HealthCheck", &[Ids("healthcheck/", "HealthCheckId")]),

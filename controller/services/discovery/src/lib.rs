@@ -21,7 +21,16 @@ use drydock_state::service_connect::Namespace;
 /// Cloud Map and Route 53.
 pub static SERVICE: Service = Service {
     tables: &[&servicediscovery::TABLE, &route53::TABLE],
-    restrictions: &[&route53::restrictions::VPC_ID, &route53::restrictions::RECORD_SETS],
+    restrictions: &[
+        &route53::restrictions::VPC_ID,
+        &route53::restrictions::RECORD_SETS,
+        &route53::restrictions::APEX_RECORDS,
+        &route53::restrictions::START_TYPE,
+        &servicediscovery::restrictions::HTTP_NAMESPACE,
+        &servicediscovery::restrictions::PRIVATE_NAMESPACE,
+        &servicediscovery::restrictions::PUBLIC_NAMESPACE,
+        &servicediscovery::restrictions::DNS_CONFIG,
+    ],
     timers: &[servicediscovery::SETTLING],
     integration: Some(&Discovery),
     resource_types: &[resource_types::TYPES],

@@ -84,6 +84,7 @@ pub(crate) const TABLE: Table = Table {
     operations: &[
         Operation::new("CreateHostedZone", Does::Create, ZONE, CREATED).on_leader(zones::check_creation),
         Operation::new("GetHostedZone", Does::Answer(zones::get), ZONE, ""),
+        Operation::new("GetHostedZoneCount", Does::Answer(zones::count), ZONE, ""),
         Operation::new("ListHostedZones", Does::Answer(zones::list), ZONE, ""),
         Operation::new("ListHostedZonesByName", Does::Answer(zones::list_by_name), ZONE, ""),
         Operation::new("ListHostedZonesByVPC", Does::Answer(zones::list_by_vpc), ZONE, ""),
@@ -93,7 +94,8 @@ pub(crate) const TABLE: Table = Table {
             ZONE,
             "",
         ),
-        Operation::new("DeleteHostedZone", in_any_region!(Does::Delete, ZONE, CHANGE), ZONE, ""),
+        Operation::new("DeleteHostedZone", in_any_region!(Does::Delete, ZONE, CHANGE), ZONE, "")
+            .on_leader(zones::check_deletion),
         Operation::new(
             "ChangeResourceRecordSets",
             in_any_region!(Does::Decide(change_records), RECORD, "{}"),

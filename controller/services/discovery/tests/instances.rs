@@ -105,12 +105,18 @@ fn an_instance_becomes_unhealthy_thirty_seconds_after_the_first_request() {
     let statuses = done(world, "GetInstancesHealthStatus", json!({ "ServiceId": api }));
     assert_eq!(statuses["Status"], json!({ "i1": "UNHEALTHY", "i2": "HEALTHY" }));
     assert_eq!([discover(world, json!({})), discover(world, json!({ "HealthStatus": "UNHEALTHY" }))], [["i2"], ["i1"]]);
+    let preferring_health = json!({ "HealthStatus": "HEALTHY_OR_ELSE_ALL" });
+    assert_eq!(discover(world, preferring_health.clone()), ["i2"]);
 
     assert_eq!(tell(world, "i2", "UNHEALTHY", 30_000).len(), 2, "without a healthy instance, all are returned");
     assert_eq!(discover(world, json!({ "HealthStatus": "HEALTHY" })), [""; 0]);
+    assert_eq!(discover(world, preferring_health), ["i1", "i2"]);
+    let names = json!({ "NamespaceName": "shop.local", "ServiceName": "api" });
     let revision =
-        done(world, "DiscoverInstancesRevision", json!({ "NamespaceName": "shop.local", "ServiceName": "api" }));
-    assert_eq!(revision["InstancesRevision"], 2, "changes of health aren't counted");
+        |world: &mut World| done(world, "DiscoverInstancesRevision", names.clone())["InstancesRevision"].take();
+    assert_eq!(revision(world), 2, "changes of health aren't counted");
+    done(world, "DeregisterInstance", json!({ "ServiceId": api, "InstanceId": "i1" }));
+    assert_eq!(revision(world), 3);
 }
 
 #[test]

@@ -38,6 +38,57 @@ pub(crate) static RECORD_SETS: Restriction = Restriction {
     },
 };
 
+/// A zone has its NS and SOA records from the start, but the state has rows only for those that were changed.
+pub(crate) static APEX_RECORDS: Restriction = Restriction {
+    name: "route53-apex-records",
+    operations: &["route53:ChangeResourceRecordSets"],
+    resource_type: "AWS::Route53::RecordSet",
+    resource: |query, request| created_at_apex(query, request).map(|(name, _)| name),
+    judge: |query, request| {
+        let Some((name, kind)) = created_at_apex(query, request) else { return Ok(()) };
+        let problem =
+            format!("Tried to create resource record set [name='{name}', type='{kind}'] but it already exists");
+        Err(super::refused(Aws, &[problem]))
+    },
+    concerns: Concern::Request,
+    stands: |query, name| zones(query).any(|zone| zone["Name"] == name),
+};
+
+pub(crate) static START_TYPE: Restriction = Restriction {
+    name: "route53-start-type",
+    operations: &["route53:ListResourceRecordSets"],
+    resource_type: "AWS::Route53::HostedZone",
+    resource: |query, request| {
+        let lacks_name = request.get("StartRecordType").is_some() && request.get("StartRecordName").is_none();
+        lacks_name.then(|| zone_of(query, request))?.map(|zone| text(&zone["Name"]))
+    },
+    // AWS gives no message.
+    judge: |_, _| Err(refused(Aws, "InvalidInput", "")),
+    concerns: Concern::Request,
+    stands: |query, name| zones(query).any(|zone| zone["Name"] == name),
+};
+
+fn zone_of(query: &Query<'_>, request: &Value) -> Option<Value> {
+    global::find(&Records::new(&TABLE, query.state, query.scope), ZONE, request.as_object()?).ok().map(Value::Object)
+}
+
+/// The zone's name and the record's type, if a batch creates the NS or SOA record of the apex without deleting it first.
+fn created_at_apex(query: &Query<'_>, request: &Value) -> Option<(String, &'static str)> {
+    let apex = text(&zone_of(query, request)?["Name"]);
+    let is_created = |kind: &&str| {
+        let is_of_record = |change: &&Value| {
+            let set = &change["ResourceRecordSet"];
+            set["Type"] == *kind && whole(&text(&set["Name"])) == apex
+        };
+        items(&request["ChangeBatch"]["Changes"])
+            .iter()
+            .find(is_of_record)
+            .is_some_and(|first| first["Action"] == "CREATE")
+    };
+    let kind = ["NS", "SOA"].into_iter().find(is_created)?;
+    Some((apex, kind))
+}
+
 /// A well-formed id may name a VPC that exists only on AWS.
 fn is_malformed(vpc: &Value) -> bool {
     !text(&vpc["VPCId"]).starts_with("vpc-")
@@ -58,8 +109,7 @@ fn stored_sets(query: &Query<'_>, zone: &Value, name: &str) -> Vec<Value> {
 
 /// The first name, as the request spells it, whose record sets are wrong once the whole batch is applied.
 fn first_mistake(query: &Query<'_>, request: &Value) -> Option<(String, AwsError)> {
-    let zone = global::find(&Records::new(&TABLE, query.state, query.scope), ZONE, request.as_object()?).ok()?;
-    let zone = Value::Object(zone);
+    let zone = zone_of(query, request)?;
     let changes = items(&request["ChangeBatch"]["Changes"]);
     let identity = |set: &Value| (text(&set["Type"]), text(&set["SetIdentifier"]));
     let mut sets_by_name: BTreeMap<String, BTreeMap<(String, String), Value>> = BTreeMap::new();

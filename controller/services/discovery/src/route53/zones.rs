@@ -4,7 +4,7 @@ use drydock_kit::Origin::{self, Aws};
 use drydock_kit::table::rows::{items, set};
 use drydock_kit::table::template::text;
 use drydock_kit::table::{Answered, Decided, Does, Kind, Members, Records, typed};
-use drydock_kit::{AwsError, Leader, refused};
+use drydock_kit::{AwsError, Leader, SCHEMA_FAIR_STORES, refused};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -13,6 +13,8 @@ use crate::last;
 
 /// VPCs of a zone, as on AWS. The same bound applies to its authorizations.
 const VPCS_MAX: usize = 300;
+/// The record sets of a new zone: NS and SOA.
+const DEFAULT_RECORDS: u64 = 2;
 const AUTHORIZED: &str = "AuthorizedVPCs";
 
 pub(super) const DELEGATION_SET: Kind = Kind {
@@ -63,13 +65,12 @@ impl Vpc {
         items(zone, list).iter().filter(|stored| !self.is(stored)).cloned().collect()
     }
 
-    fn add_to(&self, zone: &mut Members, list: &str) -> Result<(), AwsError> {
+    fn add_to(&self, records: &Records<'_>, zone: &mut Members, list: &str) -> Result<(), AwsError> {
         if !zone.contains_key("VPC") {
-            return Err(refused(
-                Aws,
-                "PublicZoneVPCAssociation",
-                "A VPC can't be associated with a public hosted zone.",
-            ));
+            let message =
+                format!("Attempting to associate public zone: {} with vpc: {}", last(text(zone, "Id")), self.id);
+            let message = reworded(records, "A VPC can't be associated with a public hosted zone.", &message);
+            return Err(refused(Aws, "PublicZoneVPCAssociation", message));
         }
         let mut vpcs = self.others(zone, list);
         if vpcs.len() >= VPCS_MAX {
@@ -83,6 +84,11 @@ impl Vpc {
         zone.insert(list.to_owned(), vpcs.into());
         Ok(())
     }
+}
+
+/// Stacks and workflows store the refusals of their calls, so entries before schema 8 keep the `earlier` message.
+fn reworded<'a>(records: &Records<'_>, earlier: &'a str, current: &'a str) -> &'a str {
+    if records.state.schema() < SCHEMA_FAIR_STORES { earlier } else { current }
 }
 
 /// Gives a zone its present number of record sets. It has an NS and an SOA record, whether or not they were ever changed.
@@ -111,6 +117,10 @@ pub(super) fn list(records: &Records<'_>, given: &Members) -> Answered {
     zones.retain(|zone| delegation_set.is_empty() || last(text(zone, "DelegationSet.Id")) == delegation_set);
     zones.retain(|zone| text(given, "HostedZoneType") != "PrivateHostedZone" || zone.contains_key("VPC"));
     Ok(global::page(zones, given, "HostedZones", "NextMarker"))
+}
+
+pub(super) fn count(records: &Records<'_>, _: &Members) -> Answered {
+    Ok(set(json!({ "HostedZoneCount": global::all(records, ZONE).len() })))
 }
 
 /// The name only says where the list starts. Zones are ordered by their labels, the last label first.
@@ -157,7 +167,7 @@ pub(super) fn associate(records: &Records<'_>, given: &Members) -> Result<Decide
                 format!("The VPC {} has already been associated with a hosted zone of the same domain name.", vpc.id);
             return Err(refused(Aws, "ConflictingDomainExists", message));
         }
-        vpc.add_to(zone, "VPCs")
+        vpc.add_to(records, zone, "VPCs")
     })
 }
 
@@ -165,19 +175,16 @@ pub(super) fn disassociate(records: &Records<'_>, given: &Members) -> Result<Dec
     let Association { vpc } = typed(given)?;
     global::edit(records, given, ZONE, CHANGE, |zone| {
         if !vpc.is_in(zone, "VPCs") {
-            return Err(refused(
-                Origin::missing(&vpc.id),
-                "VPCAssociationNotFound",
-                "The VPC isn't associated with the hosted zone.",
-            ));
+            let message =
+                format!("No VPC association for {}:{} to hosted zone {}", vpc.id, vpc.region, last(text(zone, "Id")));
+            let message = reworded(records, "The VPC isn't associated with the hosted zone.", &message);
+            return Err(refused(Origin::missing(&vpc.id), "VPCAssociationNotFound", message));
         }
         let others = vpc.others(zone, "VPCs");
         let Some(first) = others.first() else {
-            return Err(refused(
-                Aws,
-                "LastVPCAssociation",
-                "The last VPC of a private hosted zone can't be disassociated.",
-            ));
+            let earlier = "The last VPC of a private hosted zone can't be disassociated.";
+            let message = reworded(records, earlier, "Cannot remove last VPC association for private zone");
+            return Err(refused(Aws, "LastVPCAssociation", message));
         };
         zone.insert("VPC".to_owned(), first.clone());
         zone.insert("VPCs".to_owned(), others.into());
@@ -188,7 +195,7 @@ pub(super) fn disassociate(records: &Records<'_>, given: &Members) -> Result<Dec
 pub(super) fn authorize(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     let Association { vpc } = typed(given)?;
     global::edit(records, given, ZONE, r#"{ "HostedZoneId": "{HostedZoneId}", "VPC": "{VPC}" }"#, |zone| {
-        vpc.add_to(zone, AUTHORIZED)
+        vpc.add_to(records, zone, AUTHORIZED)
     })
 }
 
@@ -223,6 +230,18 @@ pub(super) fn check_creation(leader: &Leader<'_>, given: &mut Members) -> Result
         global::find(&records, DELEGATION_SET.name, given)?;
     }
     Ok(())
+}
+
+/// Refuses the deletion of a zone with records in AWS's words. The table's own message can't change, because stacks have stored it.
+pub(super) fn check_deletion(leader: &Leader<'_>, given: &mut Members) -> Result<(), AwsError> {
+    let records = Records::new(&TABLE, leader.state, leader.scope);
+    let zone = counted(&records, global::find(&records, ZONE, given)?);
+    if zone["ResourceRecordSetCount"] == DEFAULT_RECORDS {
+        return Ok(());
+    }
+    let message = "The specified hosted zone contains resource record sets other than the default SOA and NS records and so cannot be \
+                   deleted. Delete all non-default records and try again.";
+    Err(refused(Aws, "HostedZoneNotEmpty", message))
 }
 
 pub(super) fn delete_delegation_set(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {

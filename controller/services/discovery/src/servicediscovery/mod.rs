@@ -1,9 +1,11 @@
 //! Cloud Map: the table of its namespaces, services and instances.
 
 pub(crate) mod instances;
+mod missing;
 mod operations;
 pub(crate) mod queries;
 mod registration;
+pub(crate) mod restrictions;
 mod services;
 
 use drydock_kit::Protocol;
@@ -102,14 +104,19 @@ pub(crate) const TABLE: Table = Table {
                 }
             }"#,
         ),
-        Operation::new("UpdateHttpNamespace", Does::Change, NAMESPACE, UPDATED).within("Namespace"),
+        Operation::new("UpdateHttpNamespace", Does::Change, NAMESPACE, UPDATED)
+            .within("Namespace")
+            .on_leader(missing::require_namespace),
         Operation::new("UpdatePrivateDnsNamespace", Does::Change, NAMESPACE, UPDATED)
             .within("Namespace")
+            .on_leader(missing::require_namespace)
             .prepared(services::keep_zone),
         Operation::new("UpdatePublicDnsNamespace", Does::Change, NAMESPACE, UPDATED)
             .within("Namespace")
+            .on_leader(missing::require_namespace)
             .prepared(services::keep_zone),
-        Operation::new("GetNamespace", Does::Get, NAMESPACE, r#"{ "Namespace": "{*}" }"#),
+        Operation::new("GetNamespace", Does::Get, NAMESPACE, r#"{ "Namespace": "{*}" }"#)
+            .prepared(|records, given| missing::read(records, NAMESPACE, given).map(drop)),
         Operation::new("ListNamespaces", Does::List, NAMESPACE, r#"{ "Namespaces": ["{*}"] }"#)
             .by(&[
                 By::Filter("TYPE", "Type"),
@@ -119,6 +126,7 @@ pub(crate) const TABLE: Table = Table {
             ])
             .prepared(services::name_owner),
         Operation::new("DeleteNamespace", Does::Delete, NAMESPACE, r#"{ "OperationId": "delete-{Id}" }"#)
+            .on_leader(missing::require_namespace)
             .prepared(services::check_unused),
         Operation::new("GetOperation", Does::Answer(operations::get), "", "{}"),
         Operation::new("ListOperations", Does::Answer(operations::list), "", "{}"),
@@ -128,13 +136,20 @@ pub(crate) const TABLE: Table = Table {
         Operation::new("ListServices", Does::Answer(services::list), SERVICE, "{}").prepared(services::name_owner),
         Operation::new("UpdateService", Does::Change, SERVICE, UPDATED)
             .within("Service")
+            .on_leader(missing::require_service)
             .prepared(services::check_update),
-        Operation::new("DeleteService", Does::Delete, SERVICE, "{}").prepared(services::check_delete),
+        Operation::new("DeleteService", Does::Delete, SERVICE, "{}")
+            .on_leader(missing::require_service)
+            .prepared(services::check_delete),
         Operation::new("GetServiceAttributes", Does::Answer(services::get_attributes), ATTRIBUTES, "{}"),
-        Operation::added("UpdateServiceAttributes", Does::Decide(services::change_attributes), ATTRIBUTES, "{}"),
-        Operation::added("DeleteServiceAttributes", Does::Decide(services::change_attributes), ATTRIBUTES, "{}"),
-        Operation::added("RegisterInstance", Does::Decide(registration::register), INSTANCE, "{}"),
-        Operation::added("DeregisterInstance", Does::Decide(registration::deregister), INSTANCE, "{}"),
+        Operation::added("UpdateServiceAttributes", Does::Decide(services::change_attributes), ATTRIBUTES, "{}")
+            .on_leader(missing::require_service_silently),
+        Operation::added("DeleteServiceAttributes", Does::Decide(services::change_attributes), ATTRIBUTES, "{}")
+            .on_leader(missing::require_service_silently),
+        Operation::added("RegisterInstance", Does::Decide(registration::register), INSTANCE, "{}")
+            .on_leader(missing::require_service),
+        Operation::added("DeregisterInstance", Does::Decide(registration::deregister), INSTANCE, "{}")
+            .on_leader(missing::require_service),
         Operation::added("UpdateInstanceCustomHealthStatus", Does::Decide(registration::update_health), INSTANCE, "{}"),
         Operation::added(registration::SETTLE, Does::Decide(registration::settle), INSTANCE, "{}").internal(),
         Operation::new("GetInstance", Does::Answer(queries::get), INSTANCE, "{}"),
@@ -142,9 +157,10 @@ pub(crate) const TABLE: Table = Table {
         Operation::new("GetInstancesHealthStatus", Does::Answer(queries::health_status), INSTANCE, "{}"),
         Operation::new("DiscoverInstances", Does::Answer(queries::discover), INSTANCE, "{}"),
         Operation::new("DiscoverInstancesRevision", Does::Answer(queries::discover_revision), INSTANCE, "{}"),
-        Operation::new("ListTagsForResource", Does::ListTags, "", r#"{ "Tags": "{tags}" }"#),
-        Operation::new("TagResource", Does::Tag, "", "{}"),
-        Operation::new("UntagResource", Does::Untag, "", "{}"),
+        Operation::new("ListTagsForResource", Does::ListTags, "", r#"{ "Tags": "{tags}" }"#)
+            .prepared(missing::find_tagged),
+        Operation::new("TagResource", Does::Tag, "", "{}").on_leader(missing::require_tagged),
+        Operation::new("UntagResource", Does::Untag, "", "{}").on_leader(missing::require_tagged),
     ],
     tagging: Tagging {
         arn: "ResourceARN",

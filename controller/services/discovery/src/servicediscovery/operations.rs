@@ -28,9 +28,7 @@ fn read(id: &str) -> Option<(String, Value)> {
 /// GetOperation.
 pub(super) fn get(records: &Records<'_>, given: &Members) -> Answered {
     let (id, now) = (text(given, "OperationId"), seconds(records.now));
-    let (kind, targets) = read(id).ok_or_else(|| {
-        refused(Origin::missing(&id), "OperationNotFound", format!("Can't find the operation with ID: {id}"))
-    })?;
+    let (kind, targets) = read(id).ok_or_else(|| refused(Origin::missing(&id), "OperationNotFound", ""))?;
     Ok(object(json!({
         "Operation": { "Id": id, "Type": kind, "Status": "SUCCESS", "CreateDate": now, "UpdateDate": now, "Targets": targets }
     })))

@@ -17,11 +17,16 @@ const PAGE_MAX: usize = 100;
 /// The most that a request may ask DiscoverInstances for.
 const DISCOVERED_MAX: usize = 1_000;
 
-/// The service and the instance that a request names.
+fn find(records: &Records<'_>, service: &Members, id: &str) -> Option<Instance> {
+    let service_id = text(service, "Id");
+    instances::find(records, service_id, id, || instances::task(records.state, service_id, id))
+}
+
+/// The service and the instance that a write names.
 pub(super) fn named(records: &Records<'_>, given: &Members) -> Result<(Members, Instance), AwsError> {
     let service = records.named(records.kind(SERVICE), given)?.1.members;
-    let (service_id, id) = (text(&service, "Id"), text(given, "InstanceId"));
-    match instances::find(records, service_id, id, || instances::task(records.state, service_id, id)) {
+    let id = text(given, "InstanceId");
+    match find(records, &service, id) {
         Some(instance) => Ok((service, instance)),
         // AWS's own spelling.
         None => Err(refused(
@@ -38,7 +43,10 @@ fn summary(instance: &Instance) -> Value {
 
 /// GetInstance.
 pub(super) fn get(records: &Records<'_>, given: &Members) -> Answered {
-    Ok(object(json!({ "Instance": summary(&named(records, given)?.1) })))
+    let service = records.named(records.kind(SERVICE), given)?.1.members;
+    let id = text(given, "InstanceId");
+    let instance = find(records, &service, id).ok_or_else(|| refused(Origin::missing(&id), "InstanceNotFound", id))?;
+    Ok(object(json!({ "Instance": summary(&instance) })))
 }
 
 /// A response with one page of items, which `show` turns into the value of the field `name`.
@@ -103,11 +111,7 @@ pub(crate) fn discovered(records: &Records<'_>, given: &Members) -> Result<Membe
     let mut namespaces = records.all(records.kind(NAMESPACE));
     namespaces.retain(|one| text(&one.members, "Properties.HttpProperties.HttpName") == name);
     if namespaces.is_empty() {
-        return Err(refused(
-            Origin::missing(&name),
-            "NamespaceNotFound",
-            format!("Can't find the namespace with name: {name}"),
-        ));
+        return Err(refused(Origin::missing(&name), "NamespaceNotFound", ""));
     }
     let is_named = |service: &Members| {
         text(service, "Name") == service_name

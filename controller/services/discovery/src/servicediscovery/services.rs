@@ -10,7 +10,7 @@ use drydock_state::registries::Registry;
 use drydock_state::service_connect::Namespace;
 use serde_json::{Value, json};
 
-use super::{ATTRIBUTES, CREATE_HTTP_NAMESPACE, NAMESPACE, ONE_SERVICE, SERVICE, TABLE, instances};
+use super::{ATTRIBUTES, CREATE_HTTP_NAMESPACE, NAMESPACE, ONE_SERVICE, SERVICE, TABLE, instances, missing};
 use crate::{last, object};
 
 /// Attributes of a service.
@@ -40,7 +40,7 @@ pub(super) fn with_namespace(_: &Records<'_>, members: &mut Members) -> Result<(
     Ok(())
 }
 
-fn namespace_id(service: &Members) -> Option<String> {
+pub(super) fn namespace_id(service: &Members) -> Option<String> {
     service.get("NamespaceId").or_else(|| at(service, "DnsConfig.NamespaceId")).and_then(Value::as_str).map(last)
 }
 
@@ -123,7 +123,7 @@ pub(super) fn keep_zone(records: &Records<'_>, given: &mut Members) -> Result<()
 
 /// GetService, with the number of instances.
 pub(super) fn get(records: &Records<'_>, given: &Members) -> Answered {
-    let mut service = Value::Object(records.named(records.kind(SERVICE), given)?.1.members);
+    let mut service = Value::Object(missing::read(records, SERVICE, given)?);
     count_instances(records, &mut service);
     Ok(object(json!({ "Service": service })))
 }
@@ -164,6 +164,7 @@ fn attributes(records: &Records<'_>, given: &Members) -> Result<(Members, Member
 
 /// GetServiceAttributes.
 pub(super) fn get_attributes(records: &Records<'_>, given: &Members) -> Answered {
+    missing::read(records, SERVICE, given)?;
     let (service, attributes) = attributes(records, given)?;
     let (arn, owner) = (text(&service, "Arn"), text(&service, "ResourceOwner"));
     Ok(object(json!({ "ServiceAttributes": { "ServiceArn": arn, "ResourceOwner": owner, "Attributes": attributes } })))
