@@ -100,7 +100,7 @@ def gateways(recorder, network):
     call("DisassociateGatewayFromCluster", gateway="front", cluster=CLUSTER)
     recorder.until("the cluster has left", lambda: not call("ListGatewayClusterAssociations", gateway="front")["gatewayClusterAssociations"])
     call("DeleteGateway", gateway="front")
-    recorder.refused("DescribeGateway", "GatewayNotFoundException", gateway="front")
+    recorder.refused("DescribeGateway", "AccessDeniedException", gateway="front")
 
 
 def create_provider(recorder, network):

@@ -125,7 +125,7 @@ fn create_daemon(round: &mut Round, name: &str) {
     request["clientToken"] = json!(family);
     round.write("ecs:CreateDaemon", request);
     let deletion = json!({ "daemonTaskDefinition": definition_arn(&family) });
-    round.add(Write::new("ecs:DeleteDaemonTaskDefinition", deletion).tolerating("already deleted"));
+    round.write("ecs:DeleteDaemonTaskDefinition", deletion);
 }
 
 fn deploy_daemon(round: &mut Round, name: &str, family: &str) {
@@ -219,7 +219,7 @@ fn delete_all(round: &mut Round) {
     }
     for name in [CRITICAL, OPTIONAL] {
         let deletion = Write::new("ecs:DeleteDaemon", json!({ "daemonArn": daemon_arn(name) }));
-        round.add(deletion.tolerating("DaemonNotFound").tolerating("deletion is ongoing"));
+        round.add(deletion.tolerating("DaemonNotFound"));
     }
     let deletion = Write::new("ecs:DeleteCapacityProvider", json!({ "capacityProvider": NAME }));
     round.add(deletion.tolerating("Failed to get info").repeated_while(|view| {

@@ -50,7 +50,7 @@ pub(super) fn ingress(round: &mut Round) {
     let association = json!({ "gateway": name, "cluster": "default" });
     round.add(Write::new("ecs:DisassociateGatewayFromCluster", association).tolerating("NotFound"));
     await_removal(round);
-    round.add(Write::new("ecs:DeleteGateway", json!({ "gateway": name })).tolerating("NotFound"));
+    round.add(Write::new("ecs:DeleteGateway", json!({ "gateway": name })).tolerating("does not exist"));
 }
 
 fn create_behind_gateway(round: &mut Round, service: &str) {

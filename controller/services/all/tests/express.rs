@@ -251,7 +251,9 @@ fn both_ways_of_deleting_leave_nothing() {
         assert_eq!(describe(world)["status"]["statusCode"], "INACTIVE");
         assert_eq!(leaks(world, &site().state), [""; 0]);
         assert_eq!(done(world, "ecs:ListTaskDefinitions", json!({}))["taskDefinitionArns"], json!([]));
-        refused(world, UPDATE, json!({ "serviceArn": WEB }), "ServiceNotActiveException");
+        for operation in [UPDATE, DELETE] {
+            refused(world, operation, json!({ "serviceArn": WEB }), &format!("{INVALID}: Resource not found: {WEB}"));
+        }
     }
 }
 
@@ -356,7 +358,7 @@ fn a_refusal_undoes_what_was_created_before_it() {
         (json!({ "primaryContainer": { "image": "web", "containerPort": 0 } }), "containerPort"),
         (json!({ "taskDefinitionArn": "web:1" }), "taskDefinitionArn cannot"),
         (json!({ "scalingTarget": { "minTaskCount": 21 } }), "minTaskCount"),
-        (json!({ "scalingTarget": { "autoScalingTargetValue": 101 } }), "autoScalingTargetValue"),
+        (json!({ "scalingTarget": { "autoScalingTargetValue": 0 } }), "autoScalingTargetValue"),
         (json!({ "healthCheckPath": "up" }), "healthCheckPath"),
         (json!({ "networkConfiguration": { "subnets": ["subnet-1"] } }), "elasticloadbalancing:CreateLoadBalancer"),
         (json!({ "healthCheckPath": "/".repeat(2_000) }), "elasticloadbalancing:ModifyTargetGroup"),
@@ -382,4 +384,17 @@ fn update_service_scales_an_express_service_but_cannot_take_its_route() {
         refused(world, "ecs:UpdateService", with(fields, json!({ "service": "web" })), INVALID);
     }
     refused(world, CREATE, creation(json!({})), &format!("{INVALID}: A service named web already exists"));
+}
+
+#[test]
+fn an_undocumented_bound_of_the_scaling_target_is_only_a_hint() {
+    let world = &mut site();
+    done(world, CREATE, creation(json!({ "scalingTarget": { "autoScalingTargetValue": 101 } })));
+    assert_eq!(hints(world), ["ecs-express-scaling-target"]);
+}
+
+/// The restrictions that requests have broken.
+pub(crate) fn hints(world: &World) -> Vec<String> {
+    let query = drydock_kit::Query::at(&world.state, &world.scope, world.now);
+    drydock_kit::restrictions::standing(&query).into_iter().map(|record| record.restriction).collect()
 }

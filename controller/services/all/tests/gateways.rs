@@ -137,7 +137,9 @@ fn an_association_ends_with_its_last_route_and_then_the_gateway_can_go() {
         refused(world, "ecs:DeleteGateway", json!({ "gateway": "front" }), INVALID);
         done(world, "ecs:UpdateGateway", json!({ "gateway": "front", "deletionProtection": false }));
         assert_eq!(done(world, "ecs:DeleteGateway", json!({ "gateway": "front" }))["status"], "DELETED");
-        refused(world, "ecs:DescribeGateway", json!({ "gateway": "front" }), "GatewayNotFoundException");
+        for operation in ["ecs:DescribeGateway", "ecs:UpdateGateway", "ecs:DeleteGateway"] {
+            refused(world, operation, json!({ "gateway": "front" }), "AccessDeniedException: You are not authorized");
+        }
         assert_eq!(leaks(world, &site().state), [""; 0]);
     }
 }
@@ -307,7 +309,6 @@ fn refusals_leave_nothing() {
         json!(null),
         json!({ "port": 80 }),
         json!({ "protocol": "HTTP" }),
-        json!({ "maxAlbCount": 0 }),
         json!({ "webACLArn": "acl" }),
         json!({ "networkConfiguration": { "subnets": ["net"] } }),
         json!({ "testTrafficRules": { "header": { "name": "x-test" } } }),
@@ -319,10 +320,6 @@ fn refusals_leave_nothing() {
         (json!([{}]), "A gateway connector must have a portName"),
         (json!([{ "portName": "admin" }]), "The task definition has no TCP port"),
         (json!([{ "portName": "http" }, { "portName": "rpc" }]), "A service can have at most one"),
-        (
-            json!([{ "portName": "http", "filters": { "accessTypes": ["PRIVATE"] } }]),
-            "The cluster default is not associated",
-        ),
         (
             json!([{ "portName": "http", "healthCheck": { "healthyThresholdCount": 1 } }]),
             "elasticloadbalancing:ModifyTargetGroup",
@@ -339,4 +336,28 @@ fn refusals_leave_nothing() {
     refused(world, "ecs:CreateService", creation(json!({ "networkConfiguration": elsewhere })), &refusal);
     assert_eq!(leaks(world, &before), [""; 0]);
     assert_eq!(world.state.all_services().count(), 0);
+}
+
+#[test]
+fn an_association_without_routes_ends_at_once() {
+    let world = &mut gateway_site(json!({}));
+    let pair = json!({ "gateway": "front", "cluster": "default" });
+    assert_eq!(done(world, "ecs:DisassociateGatewayFromCluster", pair)["status"], "INACTIVE");
+    assert_eq!(association_statuses(world), json!([]));
+}
+
+#[test]
+fn undocumented_rules_are_only_hints() {
+    let world = &mut site();
+    add_gateway(world, "front", json!({ "maxAlbCount": 0 }));
+    let connectors = json!([{ "portName": "http", "filters": { "accessTypes": ["PRIVATE"] } }]);
+    let connected = &mut gateway_site(json!({}));
+    done(connected, "ecs:CreateService", creation(json!({ "gatewayConnectors": connectors })));
+    assert_eq!(crate::express::hints(world), ["ecs-gateway-balancer-count"]);
+    assert_eq!(crate::express::hints(connected), ["ecs-gateway-unmatched-connector"]);
+
+    add_gateway(connected, "inner", json!({ "scheme": "internal" }));
+    update_service(connected, json!({ "forceNewDeployment": true }));
+    finish(connected);
+    assert_eq!(route_statuses(connected, json!({})), json!(["ACTIVE"]));
 }

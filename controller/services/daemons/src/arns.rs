@@ -22,6 +22,11 @@ pub(crate) fn path<'a>(scope: &Scope, kind: &str, text: &'a str) -> Result<&'a s
     path.ok_or_else(|| AwsError::invalid_parameter(Aws, format!("'{text:.300}' is not a valid {kind} ARN.")))
 }
 
+/// The name of the cluster of a daemon, a revision or a deployment.
+pub(crate) fn cluster_of(path: &str) -> &str {
+    path.split_once('/').map_or(path, |(cluster, _)| cluster)
+}
+
 /// Like [`path`], for fields that also take a name.
 pub(crate) fn name<'a>(scope: &Scope, kind: &str, text: &'a str) -> Result<&'a str, AwsError> {
     if text.starts_with("arn:") { path(scope, kind, text) } else { Ok(text) }

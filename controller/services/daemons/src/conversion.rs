@@ -1,6 +1,6 @@
 //! Converts a daemon task definition to an ordinary task definition, so that both have the same rules and agents know only one kind.
 
-use drydock_kit::Origin::{Aws, Gap};
+use drydock_kit::Origin::Aws;
 use drydock_kit::{Apply, AwsError};
 use drydock_model::rules::Rules;
 use drydock_model::task_definition::{validate_registration, validate_registration_by};
@@ -66,7 +66,7 @@ fn volume(volume: &ecs::DaemonVolume) -> Result<ecs::Volume, AwsError> {
             return Err(AwsError::client(Aws, "A volume can't have both 'host' and 'logDriverVolumeConfiguration'."));
         }
         if configuration.driver() != ecs::LogDriver::JsonFile {
-            return Err(AwsError::client(Gap, "The driver of 'logDriverVolumeConfiguration' must be 'json-file'."));
+            return Err(AwsError::client(Aws, "The driver of 'logDriverVolumeConfiguration' must be 'json-file'."));
         }
     }
     Ok(ecs::Volume { name: volume.name.clone(), host: volume.host.clone(), ..Default::default() })

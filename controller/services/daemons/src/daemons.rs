@@ -1,13 +1,19 @@
 //! CreateDaemon, UpdateDaemon and DeleteDaemon. Each begins a deployment, which the daemon's timer carries out.
+//!
+//! Stacks and workflows store the refusals of their calls, so entries before [`SCHEMA_FAIR_STORES`] keep their former refusals.
 
-use drydock_kit::Origin::{self, Aws};
-use drydock_kit::{Apply, AwsError, ExceptionName, Query, refused, timestamp};
+use drydock_kit::Origin::{self, Aws, Gap};
+use drydock_kit::{Apply, AwsError, ExceptionName, Query, SCHEMA_FAIR_STORES, refused, timestamp};
 use drydock_model::arn::check_scope;
+use drydock_model::capacity::{FARGATE, FARGATE_SPOT};
 use drydock_model::requests::check_client_token;
 use drydock_model::resources::needs;
 use drydock_model::{names, tags, wire};
 use drydock_proto::ecs::{self, DaemonStatus};
+use drydock_state::CapacityProviderKey;
+use drydock_state::row::ClusterRow;
 
+use crate::documents::not_found;
 use crate::limits::{DAEMONS_MAX, PROVIDERS_MAX, TOKEN_CHARS_MAX};
 use crate::{Daemon, Definition, Metadata, Revision, arns, deployments};
 
@@ -74,13 +80,23 @@ fn earlier_response(
 fn check_vacancy(query: &Query<'_>, daemon: &Daemon) -> Result<(), AwsError> {
     let neighbours = Daemon::of_cluster(query.state, query.scope, &daemon.cluster);
     let name = &daemon.name;
-    let message = match neighbours.iter().find(|neighbour| neighbour.name == *name).map(Daemon::status) {
-        Some(DaemonStatus::Active) => format!("The daemon {name} already exists in the cluster."),
-        Some(_) => format!("The daemon {name} is still being deleted."),
-        None if neighbours.len() >= DAEMONS_MAX => format!("A cluster has at most {DAEMONS_MAX} daemons."),
+    let (origin, message) = match neighbours.iter().find(|neighbour| neighbour.name == *name).map(Daemon::status) {
+        Some(DaemonStatus::Active) => (Aws, format!("The daemon {name} already exists in the cluster.")),
+        Some(_) => (Aws, format!("The daemon {name} is still being deleted.")),
+        None if neighbours.len() >= DAEMONS_MAX => (Gap, format!("A cluster has at most {DAEMONS_MAX} daemons.")),
         None => return Ok(()),
     };
-    Err(AwsError::invalid_parameter(Aws, message))
+    Err(AwsError::invalid_parameter(origin, message))
+}
+
+/// The daemon that an update or a deletion names. Unlike reads, these writes look the cluster up first.
+fn find_for_write(apply: &Apply<'_>, arn: &str) -> Result<Option<Daemon>, AwsError> {
+    let query = Query::new(apply.state, apply.scope);
+    if apply.schema < SCHEMA_FAIR_STORES {
+        return Daemon::find(&query, arn).map(Some);
+    }
+    query.cluster(Some(arns::cluster_of(arns::path(query.scope, arns::DAEMON, arn)?)))?;
+    Daemon::load(&query, arn)
 }
 
 pub(crate) fn update_daemon(
@@ -88,9 +104,15 @@ pub(crate) fn update_daemon(
     request: &ecs::UpdateDaemonRequest,
 ) -> Result<ecs::UpdateDaemonResponse, AwsError> {
     wire::json_len(request)?;
-    let mut daemon = Daemon::find(&Query::new(apply.state, apply.scope), request.daemon_arn())?;
+    let arn = request.daemon_arn();
+    let mut daemon = find_for_write(apply, arn)?
+        .ok_or_else(|| AwsError::invalid_parameter(Origin::missing(arn), "Daemon service not found"))?;
     if daemon.status() != DaemonStatus::Active {
-        return Err(refused(Aws, "DaemonNotActiveException", "Daemon was not ACTIVE."));
+        return Err(if apply.schema < SCHEMA_FAIR_STORES {
+            refused(Aws, "DaemonNotActiveException", "Daemon was not ACTIVE.")
+        } else {
+            AwsError::invalid_parameter(Aws, format!("{arn} deletion is in progress"))
+        });
     }
     let configuration = deployments::configuration(request.deployment_configuration.as_ref())?;
     let revision = new_revision(apply, &daemon, request)?;
@@ -104,25 +126,26 @@ pub(crate) fn update_daemon(
     })
 }
 
+/// A repeated call returns the deployment of the first call.
 pub(crate) fn delete_daemon(
     apply: &mut Apply<'_>,
     request: &ecs::DeleteDaemonRequest,
 ) -> Result<ecs::DeleteDaemonResponse, AwsError> {
-    let mut daemon = Daemon::find(&Query::new(apply.state, apply.scope), request.daemon_arn())?;
-    if daemon.status() != DaemonStatus::Active {
-        // Terraform expects this exception, with the last four words.
-        return Err(AwsError::invalid_parameter(
-            Aws,
-            "The daemon can't be deleted while a deployment deletion is ongoing.",
-        ));
+    let arn = request.daemon_arn();
+    let mut daemon =
+        find_for_write(apply, arn)?.ok_or_else(|| not_found(arn, format!("Daemon service not found: {arn:.1000}")))?;
+    if daemon.status() == DaemonStatus::Active {
+        // A deletion can't be rolled back, so it needs no alarms and no bake time.
+        let configuration = ecs::DaemonDeploymentConfiguration {
+            drain_percent: daemon.deployment.as_ref().map(|deployment| deployment.drain_percent()),
+            alarms: None,
+            bake_time_in_minutes: Some(0),
+        };
+        deployments::begin(apply, &mut daemon, None, configuration);
+    } else if apply.schema < SCHEMA_FAIR_STORES {
+        let message = "The daemon can't be deleted while a deployment deletion is ongoing.";
+        return Err(AwsError::invalid_parameter(Aws, message));
     }
-    // A deletion can't be rolled back, so it needs no alarms and no bake time.
-    let configuration = ecs::DaemonDeploymentConfiguration {
-        drain_percent: daemon.deployment.as_ref().map(|deployment| deployment.drain_percent()),
-        alarms: None,
-        bake_time_in_minutes: Some(0),
-    };
-    deployments::begin(apply, &mut daemon, None, configuration);
     Ok(ecs::DeleteDaemonResponse {
         daemon_arn: Some(daemon.arn(apply.scope)),
         status: Some(daemon.status().into()),
@@ -150,7 +173,7 @@ fn new_revision(
     let Some(runnable) = definition.runnable.as_ref().filter(|_| is_usable) else {
         return Err(AwsError::client(Aws, "The daemon task definition is not ACTIVE."));
     };
-    let providers = provider_names(&query, daemon, &settings.capacity_provider_arns)?;
+    let providers = provider_names(apply, daemon, &settings.capacity_provider_arns)?;
     let size = needs(runnable, &ecs::TaskOverride::default());
     let images = runnable.container_definitions.iter().map(|container| ecs::DaemonContainerImage {
         container_name: container.name.clone(),
@@ -172,17 +195,22 @@ fn new_revision(
     })
 }
 
-fn provider_names(query: &Query<'_>, daemon: &Daemon, references: &[String]) -> Result<Vec<String>, AwsError> {
+fn provider_names(apply: &Apply<'_>, daemon: &Daemon, references: &[String]) -> Result<Vec<String>, AwsError> {
     if !(1..=PROVIDERS_MAX).contains(&references.len()) {
         return Err(AwsError::invalid_parameter(
-            Aws,
+            if references.is_empty() { Aws } else { Gap },
             format!("capacityProviderArns must have 1 to {PROVIDERS_MAX} items."),
         ));
     }
+    let query = Query::new(apply.state, apply.scope);
     let cluster = query.cluster(Some(&daemon.cluster))?;
     let mut providers = Vec::new();
     for reference in references {
         let name = arns::name(query.scope, arns::PROVIDER, reference)?.to_owned();
+        if apply.schema >= SCHEMA_FAIR_STORES && has_other_type(&query, cluster, &name) {
+            let message = "All capacity providers must be of MANAGED_INSTANCES type for Daemon services";
+            return Err(AwsError::invalid_parameter(Aws, message));
+        }
         if query.state.managed_provider(cluster.id, &name).is_none() {
             return Err(AwsError::invalid_parameter(
                 Origin::missing(&name),
@@ -197,4 +225,11 @@ fn provider_names(query: &Query<'_>, daemon: &Daemon, references: &[String]) -> 
         }
     }
     Ok(providers)
+}
+
+/// Whether a capacity provider exists, and belongs to Fargate or to an Auto Scaling group.
+fn has_other_type(query: &Query<'_>, cluster: &ClusterRow, name: &str) -> bool {
+    let provider = query.state.capacity_provider(&CapacityProviderKey { scope: cluster.scope, name: name.into() });
+    [FARGATE, FARGATE_SPOT].contains(&name)
+        || provider.is_some_and(|provider| provider.document.managed_instances_provider.is_none())
 }

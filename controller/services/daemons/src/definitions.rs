@@ -1,13 +1,16 @@
 //! The operations on daemon task definitions, and the timer that completes their deletion.
 
 use drydock_kit::Origin::{self, Aws};
-use drydock_kit::{Apply, AwsError, ClockShift, Document, ExceptionName, Keys, Next, Query, Timed, timestamp};
+use drydock_kit::{
+    Apply, AwsError, ClockShift, Document, ExceptionName, Keys, Millis, Next, Query, SCHEMA_FAIR_STORES, Timed, millis,
+    timestamp,
+};
 use drydock_model::pagination::Page;
 use drydock_model::requests::task_definitions::reference;
 use drydock_model::wire;
 use drydock_proto::ecs::{self, DaemonTaskDefinitionStatus as Status, DaemonTaskDefinitionStatusFilter as Filter};
 
-use crate::limits::{DEFINITION_POLL_MS, PAGE_MAX, REVISIONS_MAX};
+use crate::limits::{DEFINITION_DELETION_MS, DEFINITION_POLL_MS, PAGE_MAX, REVISIONS_MAX};
 use crate::{Daemon, DaemonFamily, Definition, arns, conversion, step};
 
 /// The internal write that takes a deleted definition to its next stage.
@@ -75,6 +78,13 @@ impl Definition {
             .map_or_else(String::new, |description| document_name(description.family(), description.revision().into()))
     }
 
+    /// Under `like_aws`, even an unused definition stays DELETE_IN_PROGRESS for a while.
+    fn earliest_deletion(&self, query: &Query<'_>) -> Option<Millis> {
+        let settings = query.state.settings();
+        let requested_at = millis(self.description.as_ref()?.delete_requested_at.as_ref()?);
+        settings.like_aws.then(|| requested_at + settings.shortened(DEFINITION_DELETION_MS))
+    }
+
     pub(crate) fn store(&self, apply: &mut Apply<'_>) {
         apply.put_document(apply.scope, &self.name(), self);
     }
@@ -134,6 +144,7 @@ pub(crate) fn describe_daemon_task_definition(
     Ok(ecs::DescribeDaemonTaskDefinitionResponse { daemon_task_definition: definition.description })
 }
 
+/// A repeated call succeeds, although AWS's model says that the definition must be ACTIVE.
 pub(crate) fn delete_daemon_task_definition(
     apply: &mut Apply<'_>,
     request: &ecs::DeleteDaemonTaskDefinitionRequest,
@@ -143,15 +154,16 @@ pub(crate) fn delete_daemon_task_definition(
         return Err(AwsError::invalid_parameter(Aws, "Specify the revision of the daemon task definition to delete."));
     }
     let mut definition = Definition::find(&Query::new(apply.state, apply.scope), name)?;
-    let Some(description) =
+    if let Some(description) =
         definition.description.as_mut().filter(|description| description.status() == Status::Active)
-    else {
-        // Terraform looks for the words "being deleted".
+    {
+        description.status = Some(Status::DeleteInProgress.into());
+        description.delete_requested_at = Some(timestamp(apply.now));
+        definition.store(apply);
+    } else if apply.schema < SCHEMA_FAIR_STORES {
+        // A stack or a workflow may have stored this refusal.
         return Err(AwsError::client(Aws, "The daemon task definition is already deleted or being deleted."));
-    };
-    description.status = Some(Status::DeleteInProgress.into());
-    description.delete_requested_at = Some(timestamp(apply.now));
-    definition.store(apply);
+    }
     Ok(ecs::DeleteDaemonTaskDefinitionResponse { daemon_task_definition_arn: Some(definition.arn().to_owned()) })
 }
 
@@ -203,7 +215,7 @@ impl Timed for Definition {
         if self.status() == Status::Active {
             return Next::Idle;
         }
-        if let Some(at) = self.forget_at.filter(|at| query.now < *at) {
+        if let Some(at) = self.forget_at.or_else(|| self.earliest_deletion(query)).filter(|at| query.now < *at) {
             return Next::At(at);
         }
         if !query.state.documents_by::<Daemon>(query.scope, self.arn()).is_empty() {

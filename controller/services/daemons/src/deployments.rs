@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use drydock_kit::Origin::Aws;
+use drydock_kit::Origin::{Aws, Gap};
 use drydock_kit::{Apply, AwsError, Millis, Query};
 use drydock_model::deployment::{BAKE_MINUTES_MAX, threshold};
 use drydock_model::names::NAME_CHARS_MAX;
@@ -33,7 +33,7 @@ pub(crate) fn configuration(requested: Option<&Configuration>) -> Result<Configu
     let is_valid = |name: &String| (1..=NAME_CHARS_MAX).contains(&name.chars().count());
     if alarms.alarm_names.len() > ALARMS_MAX || !alarms.alarm_names.iter().all(is_valid) {
         let message = format!("alarmNames can have up to {ALARMS_MAX} names of 1 to {NAME_CHARS_MAX} characters.");
-        return Err(AwsError::invalid_parameter(Aws, message));
+        return Err(AwsError::invalid_parameter(Gap, message));
     }
     Ok(configuration)
 }

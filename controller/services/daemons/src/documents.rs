@@ -68,17 +68,25 @@ pub(crate) fn provider_key(provider: &str) -> String {
     format!("provider/{provider}")
 }
 
+/// Each operation has its own message for this exception.
+pub(crate) fn not_found(arn: &str, message: impl Into<String>) -> AwsError {
+    refused(Origin::missing(arn), "DaemonNotFoundException", message)
+}
+
 pub(crate) fn time_key(at: Millis) -> String {
     format!("{at:016x}")
 }
 
 impl Daemon {
-    /// The daemon that a request names.
-    pub(crate) fn find(query: &Query<'_>, arn: &str) -> Result<Self, AwsError> {
+    /// The daemon with an ARN, unless its deletion is complete.
+    pub(crate) fn load(query: &Query<'_>, arn: &str) -> Result<Option<Self>, AwsError> {
         let daemon = query.state.document::<Self>(query.scope, arns::path(query.scope, arns::DAEMON, arn)?);
-        daemon
-            .filter(Self::exists)
-            .ok_or_else(|| refused(Origin::missing(&arn), "DaemonNotFoundException", "Daemon not found."))
+        Ok(daemon.filter(Self::exists))
+    }
+
+    /// Like [`Self::load`], for a daemon that must exist.
+    pub(crate) fn find(query: &Query<'_>, arn: &str) -> Result<Self, AwsError> {
+        Self::load(query, arn)?.ok_or_else(|| not_found(arn, "Daemon not found."))
     }
 
     /// The daemons of a cluster, by name.

@@ -17,6 +17,7 @@ mod integration;
 mod limits;
 mod plan;
 mod reads;
+mod restrictions;
 mod rollout;
 mod step;
 mod stored;
@@ -54,6 +55,7 @@ pub static SERVICE: Service = Service {
         (definitions::RETIRE, |apply, request| apply_message(apply, request, definitions::retire)),
     ],
     on_leader: |_, write| write.edit(conversion::screen),
+    restrictions: restrictions::ALL,
     kinds: &[
         DocumentKind::of::<DaemonFamily>(),
         DocumentKind::of::<Definition>(),

@@ -1,13 +1,14 @@
-//! Describes and lists daemons, their revisions and their deployments.
+//! Describes and lists daemons, their revisions and their deployments. As on AWS, a missing cluster merely has no daemons.
 
 use drydock_kit::Origin::Aws;
 use drydock_kit::{AwsError, Query, millis, timestamp};
-use drydock_model::arn::check_scope;
 use drydock_model::pagination::Page;
+use drydock_model::requests::clusters::DEFAULT_CLUSTER;
 use drydock_model::wire;
 use drydock_proto::ecs::{self, DaemonDeploymentRollbackMonitorsStatus as Monitor, DaemonDeploymentStatus as Status};
 
 use crate::census::Census;
+use crate::documents::not_found;
 use crate::limits::{DEPLOYMENTS_PAGE, DESCRIBED_MAX, PAGE_MAX};
 use crate::{Daemon, Deployment, Revision, arns};
 
@@ -15,7 +16,8 @@ pub(crate) fn describe_daemon(
     query: &Query<'_>,
     request: &ecs::DescribeDaemonRequest,
 ) -> Result<ecs::DescribeDaemonResponse, AwsError> {
-    let daemon = Daemon::find(query, request.daemon_arn())?;
+    let arn = request.daemon_arn();
+    let daemon = Daemon::load(query, arn)?.ok_or_else(|| not_found(arn, format!("Daemon not found: {arn:.1000}")))?;
     let census = Census::take(query, &daemon);
     let detail = ecs::DaemonDetail {
         daemon_arn: Some(daemon.arn(query.scope)),
@@ -47,13 +49,15 @@ pub(crate) fn list_daemons(
     query: &Query<'_>,
     request: &ecs::ListDaemonsRequest,
 ) -> Result<ecs::ListDaemonsResponse, AwsError> {
-    check_scope(query.scope, request.cluster_arn())?;
-    let cluster = query.cluster(request.cluster_arn.as_deref())?;
-    let list = format!("ListDaemons {}", cluster.name);
+    let cluster = match request.cluster_arn() {
+        "" => DEFAULT_CLUSTER,
+        reference => arns::name(query.scope, arns::CLUSTER, reference)?,
+    };
+    let list = format!("ListDaemons {cluster}");
     let page = Page::new(list, request.next_token.as_deref(), request.max_results, PAGE_MAX, PAGE_MAX)?;
     let providers = request.capacity_provider_arns.iter().map(|arn| arns::name(query.scope, arns::PROVIDER, arn));
     let providers = providers.collect::<Result<Vec<_>, _>>()?;
-    let matches = Daemon::of_cluster(query.state, query.scope, &cluster.name)
+    let matches = Daemon::of_cluster(query.state, query.scope, cluster)
         .into_iter()
         .filter(|daemon| page.after.as_ref().is_none_or(|after| daemon.name > *after))
         .filter(|daemon| providers.is_empty() || providers.iter().any(|provider| daemon.covers(Some(*provider))));
@@ -74,8 +78,8 @@ fn describe_each<T>(
     requested: &[String],
     describe: impl Fn(&Daemon, &str) -> Option<T>,
 ) -> Result<(Vec<T>, Vec<ecs::Failure>), AwsError> {
-    if !(1..=DESCRIBED_MAX).contains(&requested.len()) {
-        return Err(AwsError::invalid_parameter(Aws, format!("Specify 1 to {DESCRIBED_MAX} {kind} ARNs.")));
+    if requested.len() > DESCRIBED_MAX {
+        return Err(AwsError::invalid_parameter(Aws, format!("Specify up to {DESCRIBED_MAX} {kind} ARNs.")));
     }
     let mut descriptions = Vec::new();
     let mut failures = Vec::new();
@@ -170,7 +174,8 @@ fn render_deployment(query: &Query<'_>, daemon: &Daemon, deployment: Deployment)
         cluster_arn: Some(daemon.cluster_arn(query.scope)),
         status: Some(deployment.status),
         status_reason: Some(deployment.reason),
-        target_daemon_revision: deployment.target,
+        // The target of a deletion is the daemon's last revision, which is the first source.
+        target_daemon_revision: deployment.target.or_else(|| deployment.sources.first().cloned()),
         source_daemon_revisions: deployment.sources,
         circuit_breaker: Some(breaker),
         alarms: Some(alarms),
@@ -191,7 +196,6 @@ pub(crate) fn list_daemon_deployments(
     let path = arns::path(query.scope, arns::DAEMON, request.daemon_arn())?;
     let list = format!("ListDaemonDeployments {path}");
     let page = Page::new(list, request.next_token.as_deref(), request.max_results, DEPLOYMENTS_PAGE, PAGE_MAX)?;
-    query.cluster(path.split('/').next())?;
     // This operation has no DaemonNotFoundException in AWS's model.
     let Some(daemon) = query.state.document::<Daemon>(query.scope, path) else {
         return Ok(ecs::ListDaemonDeploymentsResponse::default());

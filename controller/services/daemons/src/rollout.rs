@@ -4,6 +4,7 @@ use drydock_kit::{Query, timestamp};
 use drydock_proto::ecs::{self, DaemonDeploymentStatus as Status};
 
 use crate::census::{Census, Host, Standing};
+use crate::limits::DEPLOYMENT_MIN_MS;
 use crate::proto::state::DaemonFailure;
 use crate::{Daemon, Deployment};
 
@@ -165,11 +166,13 @@ impl Rollout<'_> {
     /// Completes the deployment once its bake time is over.
     fn bake(&mut self) {
         let now = self.query.now;
-        // AWS completes the creation of a daemon without instances at once.
+        // AWS skips the bake time when it creates a daemon without instances.
         let is_empty_creation = self.daemon.stable.is_none() && self.census.hosts.is_empty();
         let has_bake_time = !self.is_rolling_back() && !is_empty_creation;
         let bake_ms = if has_bake_time { self.deployment.bake_ms() } else { 0 };
-        if now < *self.deployment.bake_until.get_or_insert(now + bake_ms) {
+        let least_ms = if self.query.state.settings().like_aws { DEPLOYMENT_MIN_MS } else { 0 };
+        let end = (now + bake_ms).max(self.deployment.created_at.min(now) + least_ms);
+        if now < *self.deployment.bake_until.get_or_insert(end) {
             return self.explain("All instances are replaced, and the bake time is running.");
         }
         let (status, summary) = if self.is_rolling_back() {

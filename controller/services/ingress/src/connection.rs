@@ -1,8 +1,8 @@
 //! Turns a service's connector into routes before a revision is made. The revision names them as ordinary load balancers, so placement,
 //! health checks, traffic shifts and rollbacks need to know nothing about gateways.
 
-use drydock_kit::Origin::{self, Aws, Gap};
-use drydock_kit::{Apply, AwsError, State};
+use drydock_kit::Origin::{Aws, Gap};
+use drydock_kit::{Apply, AwsError, SCHEMA_FAIR_STORES, State};
 use drydock_proto::ecs::{self, ApplicationProtocol, ResourceManagementType, TransportProtocol};
 use drydock_state::Fail;
 use drydock_state::services::ServiceDraft;
@@ -34,11 +34,9 @@ pub(crate) fn connect(apply: &mut Apply<'_>, draft: &mut ServiceDraft) -> Result
         gateways::associations::pools(apply.state, apply.scope, &draft.cluster, &connector)?
     };
     let Some(first_pool) = pools.first() else {
-        // A service that merely keeps its connector must be able to leave a gateway that is being disassociated.
-        let message =
-            format!("The cluster {} is not associated with a gateway that matches the connector.", draft.cluster);
-        let missing = AwsError::invalid_parameter(Origin::missing(&draft.cluster), message);
-        return if draft.has_new_connector { Err(missing.into()) } else { Ok(()) };
+        // The service gets no route. Earlier entries allowed this only for a connector that the service already had.
+        let is_refused = draft.has_new_connector && apply.schema < SCHEMA_FAIR_STORES;
+        return if is_refused { Err(gateways::associations::no_match(&draft.cluster).into()) } else { Ok(()) };
     };
 
     let vpc = network::vpc_of(apply.state, &subnets)?;
@@ -48,7 +46,7 @@ pub(crate) fn connect(apply: &mut Apply<'_>, draft: &mut ServiceDraft) -> Result
     };
     require(
         ingress.vpc_id == vpc,
-        Aws,
+        Gap,
         format!("The service's subnets must stay in {}, the VPC of its load balancer.", ingress.vpc_id),
     )?;
     for pool in &pools {
@@ -70,7 +68,7 @@ fn network_of(draft: &mut ServiceDraft) -> Result<&mut ecs::AwsVpcConfiguration,
     let network =
         draft.service.network_configuration.as_mut().and_then(|network| network.awsvpc_configuration.as_mut());
     network.ok_or_else(|| {
-        AwsError::invalid_parameter(Aws, "A service with a gateway connector must use the awsvpc network mode.")
+        AwsError::invalid_parameter(Gap, "A service with a gateway connector must use the awsvpc network mode.")
     })
 }
 

@@ -5,6 +5,8 @@
 //!
 //! All resources are created by the other services' own writes ([`calls`]), in the entry of the request, and a refusal undoes them all.
 //! Only their deletion has to wait, for tasks to stop ([`settling`]).
+//!
+//! Stacks and workflows store the results of their calls, so entries before schema 8 keep their former refusals.
 
 mod balancers;
 mod calls;
@@ -14,6 +16,7 @@ mod express;
 mod gateways;
 mod network;
 mod overview;
+mod restrictions;
 mod routes;
 mod security_groups;
 mod settling;
@@ -58,6 +61,7 @@ pub static SERVICE: Service = Service {
             apply_message(apply, request, |apply, name: &String| gateways::updates::finish(apply, name))
         }),
     ],
+    restrictions: restrictions::ALL,
     kinds: &[
         DocumentKind::of::<IngressAssociation>(),
         DocumentKind::of::<IngressGateway>(),

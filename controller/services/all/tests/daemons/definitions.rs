@@ -78,7 +78,7 @@ fn a_deleted_definition_serves_its_daemon_and_then_disappears() {
     let request = json!({ "daemonTaskDefinition": "agent:1" });
     site.refuses("DeleteDaemonTaskDefinition", json!({ "daemonTaskDefinition": "agent" }), "InvalidParameterException");
     site.call("DeleteDaemonTaskDefinition", request.clone());
-    site.refuses("DeleteDaemonTaskDefinition", request.clone(), "ClientException");
+    site.call("DeleteDaemonTaskDefinition", request.clone());
     site.refuses("CreateDaemon", creation(json!({ "daemonName": "second" })), "ClientException");
     site.serve(1);
     site.until("the service runs", |site| site.cloud.running("service:web") == 1);

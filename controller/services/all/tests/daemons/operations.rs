@@ -1,5 +1,7 @@
 //! The requests and responses of daemons, without instances.
 
+use drydock_kit::SCHEMA_KEPT_DATA;
+use drydock_state::{Command, Settings};
 use drydock_world::text;
 use serde_json::{Value, json};
 
@@ -27,7 +29,7 @@ fn invalid_daemons_are_refused() {
     ] {
         site.refuses("CreateDaemon", creation(patch), exception);
     }
-    site.refuses("UpdateDaemon", update(json!({})), "DaemonNotFoundException");
+    site.refuses("UpdateDaemon", update(json!({})), "InvalidParameterException: Daemon service not found");
     site.refuses("DescribeDaemon", json!({ "daemonArn": "agent" }), INVALID);
     site.refuses(
         "DescribeDaemonRevisions",
@@ -106,13 +108,52 @@ fn a_deleted_daemon_frees_its_name_and_leaves_no_documents() {
     for _ in 0..2 {
         site.create(json!({ "clientToken": "again" }));
         let deletion = site.delete();
-        site.refuses("UpdateDaemon", update(json!({})), "DaemonNotActiveException");
-        site.refuses("DeleteDaemon", json!({ "daemonArn": DAEMON }), INVALID);
+        site.refuses("UpdateDaemon", update(json!({})), &format!("{INVALID}: {DAEMON} deletion is in progress"));
+        assert_eq!(site.delete(), deletion);
         site.finish(&deletion, "SUCCESSFUL");
-        site.refuses("DescribeDaemon", json!({ "daemonArn": DAEMON }), "DaemonNotFoundException");
+        for operation in ["DescribeDaemon", "DeleteDaemon"] {
+            site.refuses(operation, json!({ "daemonArn": DAEMON }), "DaemonNotFoundException");
+        }
     }
     site.cloud.world.now += 3_600_000;
     site.pass(1);
     let after = site.cloud.world.state.all_documents();
     assert_eq!(after.changed_since(&before).find(|key| key.kind.starts_with("ecs:daemon")), None);
+}
+
+#[test]
+fn only_like_aws_refuses_malformed_reads() {
+    let mut site = Site::new();
+    let reads = [
+        ("ListDaemons", json!({ "clusterArn": "a b" }), "ServerException"),
+        ("ListDaemonTaskDefinitions", json!({ "status": "ALL" }), INVALID),
+        ("DescribeDaemonRevisions", json!({ "daemonRevisionArns": [arn("daemon-revision/default/a/1")] }), INVALID),
+        (
+            "DescribeDaemonDeployments",
+            json!({ "daemonDeploymentArns": [arn("daemon-deployment/missing/a/1")] }),
+            "ClusterNotFoundException",
+        ),
+    ];
+    for (operation, request, _) in &reads {
+        site.call(operation, request.clone());
+    }
+    let settings = Settings { like_aws: true, ..*site.cloud.world.state.settings() };
+    site.cloud.world.apply(Command::PutSettings(settings));
+    for (operation, request, exception) in reads {
+        site.refuses(operation, request, exception);
+    }
+    assert_eq!(site.call("DescribeDaemonRevisions", json!({ "daemonRevisionArns": [] }))["failures"], json!([]));
+    let listing = site.call("ListDaemonDeployments", json!({ "daemonArn": arn("daemon/missing/a") }));
+    assert_eq!(listing["daemonDeployments"], json!([]));
+}
+
+#[test]
+fn earlier_entries_keep_the_refusals_that_stacks_have_stored() {
+    let mut site = Site::new();
+    site.cloud.world.schema = SCHEMA_KEPT_DATA;
+    site.refuses("UpdateDaemon", update(json!({})), "DaemonNotFoundException: Daemon not found.");
+    site.create(json!({}));
+    site.delete();
+    site.refuses("UpdateDaemon", update(json!({})), "DaemonNotActiveException");
+    site.refuses("DeleteDaemon", json!({ "daemonArn": DAEMON }), INVALID);
 }

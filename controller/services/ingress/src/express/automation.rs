@@ -1,7 +1,7 @@
 //! The scaling of an Express service, and the alarm that rolls its deployments back.
 
 use drydock_kit::Origin::Aws;
-use drydock_kit::{Apply, AwsError};
+use drydock_kit::{Apply, AwsError, SCHEMA_FAIR_STORES};
 use drydock_model::requests::services::DESIRED_COUNT_MAX;
 use drydock_proto::ecs::{ExpressGatewayScalingTarget, ExpressGatewayServiceScalingMetric as Metric};
 use drydock_state::balancing::arns::dimension;
@@ -12,13 +12,14 @@ use crate::proto::state::{ExpressSettings, IngressRoute, ServiceIngress};
 use crate::require;
 
 pub(super) const POLICY_TYPE: &str = "TargetTrackingScaling";
-/// The highest target for the requests of one task. A higher target is refused.
+/// The highest target for the requests of one task that AWS is believed to accept.
 const REQUESTS_MAX: i32 = 65_536;
 /// Fewer 4xx responses in a period don't count as errors.
 const CLIENT_ERRORS_MIN: u32 = 5;
 
 /// Replaces the fields that a request has.
 pub(super) fn merged_scaling(
+    schema: u32,
     current: ExpressGatewayScalingTarget,
     asked: Option<&ExpressGatewayScalingTarget>,
 ) -> Result<ExpressGatewayScalingTarget, AwsError> {
@@ -40,13 +41,20 @@ pub(super) fn merged_scaling(
         Aws,
         format!("minTaskCount must be between 0 and maxTaskCount, which is {count_max}."),
     )?;
+    if schema < SCHEMA_FAIR_STORES || scaling.auto_scaling_target_value() < 1 {
+        check_target_value(&scaling)?;
+    }
+    Ok(scaling)
+}
+
+/// AWS documents no upper bound, so only earlier entries are refused for exceeding it.
+pub(crate) fn check_target_value(scaling: &ExpressGatewayScalingTarget) -> Result<(), AwsError> {
     let value_max = if scaling.auto_scaling_metric() == Metric::RequestCountPerTarget { REQUESTS_MAX } else { 100 };
     require(
         (1..=value_max).contains(&scaling.auto_scaling_target_value()),
         Aws,
         format!("autoScalingTargetValue must be between 1 and {value_max} for this metric."),
-    )?;
-    Ok(scaling)
+    )
 }
 
 pub(super) const fn predefined_metric(metric: Metric) -> &'static str {

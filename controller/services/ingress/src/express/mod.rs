@@ -7,10 +7,10 @@ pub(crate) mod resources;
 
 use std::sync::Arc;
 
-use drydock_kit::Origin::{self, Aws};
+use drydock_kit::Origin::{self, Aws, Gap};
 use drydock_kit::Premise;
 use drydock_kit::resources::ingress::{DEFAULT_HEALTH_CHECK_PATH, DEFAULT_SCALING};
-use drydock_kit::{Apply, AwsError, ExceptionName, Millis, Query, Scope, State};
+use drydock_kit::{Apply, AwsError, ExceptionName, Millis, Query, SCHEMA_FAIR_STORES, Scope, State};
 use drydock_model::arn::{EcsArn, Resource, check_scope};
 use drydock_model::requests::clusters::DEFAULT_CLUSTER;
 use drydock_model::status::ServiceStatus;
@@ -29,8 +29,7 @@ const GRACE_PERIOD_MS: Millis = 300_000;
 /// The wait with the canary's share of the traffic, and again with all traffic.
 const BAKE_MINUTES: i32 = 3;
 const FARGATE: &str = "FARGATE";
-/// Terraform recognizes a missing service by this text.
-const NOT_FOUND: &str = "Resource not found: there is no Express service with this ARN.";
+const NOT_FOUND: &str = "Service not found";
 
 /// The pool for an Express service in these subnets.
 pub(crate) fn pool(state: &State, scope: &Scope, subnets: &[String], tags: &[ecs::Tag]) -> Result<Pool, AwsError> {
@@ -47,15 +46,43 @@ pub(crate) fn pool(state: &State, scope: &Scope, subnets: &[String], tags: &[ecs
     })
 }
 
-/// The Express service with an ARN, in any status.
-fn find(state: &State, scope: &Scope, arn: &str) -> Result<Option<Arc<ServiceRow>>, AwsError> {
+/// The names of the cluster and of the service in an ARN.
+fn parse_arn(scope: &Scope, arn: &str) -> Result<(String, String), AwsError> {
     let Ok(EcsArn { resource: Resource::Service(cluster, name), .. }) = arn.parse::<EcsArn>() else {
         return Err(AwsError::invalid_parameter(Aws, "serviceArn must be the ARN of a service."));
     };
     check_scope(scope, arn)?;
-    let cluster = state.scope_id(scope).and_then(|scope| state.cluster_by_name(scope, &cluster));
-    let service = cluster.and_then(|cluster| state.service_by_name(cluster.id, &name));
+    Ok((cluster, name))
+}
+
+/// The Express service with an ARN, in any status. Its cluster may be INACTIVE, because a client may still wait for the service's end.
+fn find(state: &State, scope: &Scope, arn: &str) -> Result<Option<Arc<ServiceRow>>, AwsError> {
+    let (cluster, name) = parse_arn(scope, arn)?;
+    let row = state.scope_id(scope).and_then(|scope| state.cluster_by_name(scope, &cluster));
+    let service = state.service_by_name(row.ok_or_else(|| AwsError::cluster_not_found(&cluster))?.id, &name);
     Ok(service.filter(|service| service.document.resource_management_type() == ResourceManagementType::Ecs).cloned())
+}
+
+/// The service that an update or a deletion names. `missing` is the operation's refusal for an unknown service, and `former` is that of
+/// earlier entries.
+fn find_for_write(
+    apply: &Apply<'_>,
+    arn: &str,
+    missing: AwsError,
+    former: AwsError,
+) -> Result<Arc<ServiceRow>, AwsError> {
+    let (cluster, _) = parse_arn(apply.scope, arn)?;
+    if apply.schema < SCHEMA_FAIR_STORES {
+        return find(apply.state, apply.scope, arn).ok().flatten().ok_or(former);
+    }
+    Query::new(apply.state, apply.scope).cluster(Some(&cluster))?;
+    let service = find(apply.state, apply.scope, arn)?.ok_or(missing)?;
+    let has_resources = ServiceIngress::load(apply.state, apply.scope, service.key).is_some();
+    if service.status == ServiceStatus::Inactive && !has_resources { Err(resource_not_found(arn)) } else { Ok(service) }
+}
+
+fn resource_not_found(arn: &str) -> AwsError {
+    AwsError::invalid_parameter(Origin::missing(arn), format!("Resource not found: {arn:.1000}"))
 }
 
 /// The resources of a service that must be ACTIVE. Terraform tells the two refusals apart by their texts.
@@ -83,7 +110,7 @@ pub(crate) fn create_express_gateway_service(
 }
 
 fn create(apply: &mut Apply<'_>, request: &ecs::CreateExpressGatewayServiceRequest) -> Result<Arc<ServiceRow>, Fail> {
-    let scaling = automation::merged_scaling(DEFAULT_SCALING, request.scaling_target.as_ref())?;
+    let scaling = automation::merged_scaling(apply.schema, DEFAULT_SCALING, request.scaling_target.as_ref())?;
     let cluster = cluster_or_default(apply, request.cluster())?;
     let name = match request.service_name() {
         "" => generated_name(apply, request),
@@ -205,8 +232,8 @@ pub(crate) fn update_express_gateway_service(
     request: &ecs::UpdateExpressGatewayServiceRequest,
 ) -> Result<ecs::UpdateExpressGatewayServiceResponse, Fail> {
     check_enums(request)?;
-    let service = find(apply.state, apply.scope, request.service_arn())?
-        .ok_or_else(|| AwsError::service_not_found(request.service_arn()))?;
+    let arn = request.service_arn();
+    let service = find_for_write(apply, arn, resource_not_found(arn), AwsError::service_not_found(arn))?;
     let service = apply.atomically(|apply| update(apply, &service, request))?;
     let described = description::render(&Query::new(apply.state, apply.scope), &service);
     let service = ecs::UpdatedExpressGatewayService {
@@ -235,7 +262,8 @@ fn update(
     let task_definition =
         definition::resolve(apply, &owner, &mut settings, current.as_deref(), &TaskFields::from(request))?;
     if let Some(asked) = &request.scaling_target {
-        let scaling = automation::merged_scaling(settings.scaling.unwrap_or(DEFAULT_SCALING), Some(asked))?;
+        let scaling =
+            automation::merged_scaling(apply.schema, settings.scaling.unwrap_or(DEFAULT_SCALING), Some(asked))?;
         automation::set_scaling(apply, &ingress, &mut settings, scaling, None)?;
     }
     ingress.express = Some(settings);
@@ -270,7 +298,7 @@ fn updated_network(
         vpc.subnets = network::subnets_or_default(apply.state, apply.scope, &asked.subnets)?;
         for route in &ingress.routes {
             let keeps_access = network::are_public(apply.state, &vpc.subnets) == route.is_public;
-            require(keeps_access, Aws, "An Express service cannot move between public and private subnets.")?;
+            require(keeps_access, Gap, "An Express service cannot move between public and private subnets.")?;
             let is_reachable = balancers::covers_zones(apply.state, apply.scope, &route.balancer_arn, &vpc.subnets)?;
             require(
                 is_reachable,
@@ -286,8 +314,13 @@ pub(crate) fn delete_express_gateway_service(
     apply: &mut Apply<'_>,
     request: &ecs::DeleteExpressGatewayServiceRequest,
 ) -> Result<ecs::DeleteExpressGatewayServiceResponse, Fail> {
-    let service = find(apply.state, apply.scope, request.service_arn())?
-        .ok_or_else(|| AwsError::invalid_parameter(Origin::missing(&request.service_arn()), NOT_FOUND))?;
+    let arn = request.service_arn();
+    let missing = AwsError::new(Origin::missing(arn), ExceptionName::ServiceNotFound, NOT_FOUND);
+    let former = AwsError::invalid_parameter(
+        Origin::missing(arn),
+        "Resource not found: there is no Express service with this ARN.",
+    );
+    let service = find_for_write(apply, arn, missing, former)?;
     let ingress = ingress_of_active(apply, &service)?;
     let deletion =
         ecs::DeleteServiceRequest { cluster: Some(ingress.cluster), service: Some(ingress.service), force: Some(true) };

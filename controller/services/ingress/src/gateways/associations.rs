@@ -1,12 +1,12 @@
 //! The associations of gateways with clusters. They decide which routes a service gets at its next deployment.
 
-use drydock_kit::Origin::{self, Aws, Gap};
+use drydock_kit::Origin::{self, Aws};
 use drydock_kit::pages::{self, Token};
-use drydock_kit::{Apply, AwsError, ExceptionName, Query, Scope, State};
+use drydock_kit::{Apply, AwsError, ExceptionName, Query, SCHEMA_FAIR_STORES, Scope, State};
 use drydock_proto::ecs::{self, GatewayClusterAssociationStatus as Status};
 use drydock_state::query::Arns;
 
-use super::{PAGE_MAX, admits, admits_resource, check_filter, find, gateway_arn};
+use super::{PAGE_MAX, admits, admits_resource, check_filter, find, find_for_write, gateway_arn};
 use crate::balancers::Pool;
 use crate::documents::association_name;
 use crate::proto::state::{IngressAssociation, ServiceIngress};
@@ -53,11 +53,17 @@ pub(crate) fn pools(
     Ok(pools)
 }
 
-/// The association that a request means, whether or not it exists.
+/// The objection to a connector for which [`pools`] finds nothing.
+pub(crate) fn no_match(cluster: &str) -> AwsError {
+    let message = format!("The cluster {cluster} is not associated with a gateway that matches the connector.");
+    AwsError::invalid_parameter(Origin::missing(cluster), message)
+}
+
+/// The association that a request means, whether or not it exists. A missing gateway is a denial, so it comes before a missing cluster.
 fn named(apply: &Apply<'_>, gateway: &str, cluster: &str) -> Result<IngressAssociation, AwsError> {
     require(!cluster.is_empty(), Aws, "cluster must be the name or the ARN of a cluster.")?;
     Ok(IngressAssociation {
-        gateway: find(apply.state, apply.scope, gateway)?.name,
+        gateway: find_for_write(apply, gateway)?.name,
         cluster: Query::new(apply.state, apply.scope).cluster(Some(cluster))?.name.to_string(),
         is_ending: false,
     })
@@ -72,7 +78,7 @@ pub(crate) fn associate_gateway_with_cluster(
     others.retain(|other| other.gateway != association.gateway);
     require(
         others.len() < GATEWAYS_MAX,
-        Gap,
+        Aws,
         format!("A cluster can be associated with at most {GATEWAYS_MAX} gateways."),
     )?;
     apply.put_document(apply.scope, &association.name(), &association);
@@ -91,12 +97,12 @@ pub(crate) fn disassociate_gateway_from_cluster(
         return Err(AwsError::new(Origin::missing(&association.gateway), ExceptionName::ResourceNotFound, message));
     }
     let ecs::GatewayClusterAssociationSummary { gateway_arn, cluster_arn, .. } = association.summary(apply.scope);
+    let name = association.name();
     end(apply, association);
-    Ok(ecs::DisassociateGatewayFromClusterResponse {
-        gateway_arn,
-        cluster_arn,
-        status: Some(Status::Disassociating.into()),
-    })
+    let has_ended = apply.state.document::<IngressAssociation>(apply.scope, &name).is_none();
+    let status =
+        if has_ended && apply.schema >= SCHEMA_FAIR_STORES { Status::Inactive } else { Status::Disassociating };
+    Ok(ecs::DisassociateGatewayFromClusterResponse { gateway_arn, cluster_arn, status: Some(status.into()) })
 }
 
 /// Makes an association DISASSOCIATING, for as long as it has routes.

@@ -2,7 +2,7 @@
 
 use drydock_kit::Origin::{Aws, Gap};
 use drydock_kit::resources::ingress::{DEFAULT_BALANCERS_MAX, DEFAULT_DESYNC};
-use drydock_kit::{AwsError, Scope, State};
+use drydock_kit::{Apply, AwsError, SCHEMA_FAIR_STORES};
 use drydock_proto::ecs::{self, GatewayAlbProtocol, HostSharedAlbConfiguration};
 
 use crate::security_groups::HTTPS_PORT;
@@ -20,8 +20,7 @@ fn no_variant() -> AwsError {
 }
 
 pub(super) fn of_creation(
-    state: &State,
-    scope: &Scope,
+    apply: &Apply<'_>,
     asked: Option<&ecs::GatewayConfiguration>,
 ) -> Result<HostSharedAlbConfiguration, AwsError> {
     let mut options = asked.and_then(|asked| asked.host_shared_alb.clone()).ok_or_else(no_variant)?;
@@ -33,14 +32,14 @@ pub(super) fn of_creation(
     let is_https = options.port() == HTTPS_PORT && options.protocol() == GatewayAlbProtocol::Https;
     require(is_https, Aws, "A gateway supports only the protocol HTTPS on port 443.")?;
     let placement = options.network_configuration.get_or_insert_default();
-    placement.subnets = network::subnets_or_default(state, scope, &placement.subnets)?;
-    check(state, &options)?;
+    placement.subnets = network::subnets_or_default(apply.state, apply.scope, &placement.subnets)?;
+    check(apply, &options)?;
     Ok(options)
 }
 
 /// Replaces the fields that an update has. An empty text or structure removes its setting.
 pub(super) fn update(
-    state: &State,
+    apply: &Apply<'_>,
     options: &mut HostSharedAlbConfiguration,
     asked: &ecs::UpdateGatewayConfiguration,
     balancer_count: usize,
@@ -54,17 +53,26 @@ pub(super) fn update(
     options.web_acl_arn = asked.web_acl_arn.or(options.web_acl_arn.take());
     options.access_logs = asked.access_logs.or(options.access_logs.take());
     options.test_traffic_rules = asked.test_traffic_rules.or(options.test_traffic_rules.take());
-    check(state, options)?;
-    let has_room = asked
-        .max_alb_count
-        .is_none_or(|count_max| usize::try_from(count_max).is_ok_and(|count_max| count_max >= balancer_count));
+    check(apply, options)?;
+    match asked.max_alb_count {
+        Some(count_max) if apply.schema < SCHEMA_FAIR_STORES => check_count(count_max, balancer_count),
+        _ => Ok(()),
+    }
+}
+
+/// AWS documents no lower bound for `maxAlbCount`, so only earlier entries are refused by this rule.
+pub(crate) fn check_count(count_max: i32, balancer_count: usize) -> Result<(), AwsError> {
+    require(count_max >= 1, Aws, "maxAlbCount must be at least 1.")?;
+    let has_room = usize::try_from(count_max).is_ok_and(|count_max| count_max >= balancer_count);
     require(has_room, Aws, format!("maxAlbCount cannot be less than the gateway's {balancer_count} load balancers."))
 }
 
-fn check(state: &State, options: &HostSharedAlbConfiguration) -> Result<(), AwsError> {
-    require(options.max_alb_count() >= 1, Aws, "maxAlbCount must be at least 1.")?;
+fn check(apply: &Apply<'_>, options: &HostSharedAlbConfiguration) -> Result<(), AwsError> {
+    if apply.schema < SCHEMA_FAIR_STORES {
+        check_count(options.max_alb_count(), 0)?;
+    }
     let groups = options.network_configuration.iter().filter_map(|placement| placement.inbound_security_group.clone());
-    network::check_names(state, Vec::new(), groups.filter(|group| !group.is_empty()).collect())?;
+    network::check_names(apply.state, Vec::new(), groups.filter(|group| !group.is_empty()).collect())?;
     let acl = options.web_acl_arn();
     let is_acl = acl.starts_with("arn:") && acl.contains(":regional/webacl/") && acl.len() <= TEXT_BYTES_MAX;
     require(acl.is_empty() || is_acl, Aws, "webACLArn must be the ARN of a regional web ACL.")?;
@@ -86,7 +94,7 @@ fn check(state: &State, options: &HostSharedAlbConfiguration) -> Result<(), AwsE
         let fit = header.values.iter().all(|value| (1..=HEADER_VALUE_CHARS_MAX).contains(&value.chars().count()));
         require(
             fit && (1..=HEADER_VALUES_MAX).contains(&header.values.len()),
-            Aws,
+            Gap,
             format!(
                 "The test header must have 1 to {HEADER_VALUES_MAX} values of 1 to {HEADER_VALUE_CHARS_MAX} characters."
             ),

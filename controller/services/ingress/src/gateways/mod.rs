@@ -1,13 +1,15 @@
 //! Gateways themselves. A gateway is only the settings of a pool, until a service uses it.
 
 pub(crate) mod associations;
-mod configuration;
+pub(crate) mod configuration;
 pub(crate) mod resources;
 pub(crate) mod updates;
 
 use drydock_kit::Origin::{self, Aws, Gap};
 use drydock_kit::pages::{self, Token};
-use drydock_kit::{Apply, AwsError, ExceptionName, Query, Scope, State, Tagged, refused, timestamp};
+use drydock_kit::{
+    Apply, AwsError, ExceptionName, Query, SCHEMA_FAIR_STORES, Scope, State, Tagged, refused, timestamp,
+};
 use drydock_model::{names, tags};
 use drydock_proto::ecs::{self, GatewayElbScheme, GatewayStatus, PropagateGatewayTags};
 
@@ -33,15 +35,27 @@ pub(crate) fn with_arn(state: &State, scope: &Scope, arn: &str) -> Option<Ingres
 }
 
 /// The gateway with a name or an ARN.
+pub(crate) fn load(state: &State, scope: &Scope, identifier: &str) -> Option<IngressGateway> {
+    with_arn(state, scope, identifier).or_else(|| state.document(scope, identifier))
+}
+
+/// AWS denies access to a missing gateway, although its model names `GatewayNotFoundException`.
 fn find(state: &State, scope: &Scope, identifier: &str) -> Result<IngressGateway, AwsError> {
     require(!identifier.is_empty(), Aws, "gateway must be the name or the ARN of a gateway.")?;
-    let gateway = with_arn(state, scope, identifier).or_else(|| state.document(scope, identifier));
-    gateway.ok_or_else(|| {
-        refused(
-            Origin::missing(&identifier),
-            "GatewayNotFoundException",
-            format!("The gateway {identifier:.400} does not exist."),
-        )
+    load(state, scope, identifier).ok_or_else(|| {
+        let message =
+            "You are not authorized to perform this operation on the specified gateway, or it does not exist.";
+        AwsError::new(Origin::missing(identifier), ExceptionName::AccessDenied, message)
+    })
+}
+
+/// Like [`find`], with the refusal of the entry's schema.
+fn find_for_write(apply: &Apply<'_>, identifier: &str) -> Result<IngressGateway, AwsError> {
+    find(apply.state, apply.scope, identifier).map_err(|error| {
+        if apply.schema >= SCHEMA_FAIR_STORES || error.name != ExceptionName::AccessDenied {
+            return error;
+        }
+        refused(error.origin, "GatewayNotFoundException", format!("The gateway {identifier:.400} does not exist."))
     })
 }
 
@@ -97,8 +111,10 @@ pub(crate) fn create_gateway(
 ) -> Result<ecs::CreateGatewayResponse, AwsError> {
     let name = request.name();
     check_enums(request)?;
-    names::check(ExceptionName::InvalidParameter, "name", name)?;
-    names::at_most("clientToken", TOKEN_CHARS_MAX, request.client_token.as_deref())?;
+    // AWS documents neither the characters of a name nor the length of a token.
+    names::check(ExceptionName::InvalidParameter, "name", name)
+        .and_then(|()| names::at_most("clientToken", TOKEN_CHARS_MAX, request.client_token.as_deref()))
+        .map_err(|error| AwsError { origin: Gap, ..error })?;
     check_infrastructure_role(apply.state, request.infrastructure_role_arn())?;
     tags::check(&request.tags)?;
     let gateways: Vec<IngressGateway> = apply.state.documents(apply.scope, "");
@@ -119,7 +135,7 @@ pub(crate) fn create_gateway(
         infrastructure_role_arn: request.infrastructure_role_arn().to_owned(),
         deletion_protection: request.deletion_protection.unwrap_or(true),
         propagates_tags: request.propagate_tags() != PropagateGatewayTags::None,
-        configuration: Some(configuration::of_creation(apply.state, apply.scope, request.configuration.as_ref())?),
+        configuration: Some(configuration::of_creation(apply, request.configuration.as_ref())?),
         tags: request.tags.clone(),
         client_token,
         created_at: apply.now,
@@ -143,7 +159,7 @@ pub(crate) fn delete_gateway(
     apply: &mut Apply<'_>,
     request: &ecs::DeleteGatewayRequest,
 ) -> Result<ecs::DeleteGatewayResponse, AwsError> {
-    let IngressGateway { name, deletion_protection, .. } = find(apply.state, apply.scope, request.gateway())?;
+    let IngressGateway { name, deletion_protection, .. } = find_for_write(apply, request.gateway())?;
     require(
         !deletion_protection,
         Aws,

@@ -5,7 +5,7 @@ use drydock_proto::ecs::{self, PropagateGatewayTags};
 use drydock_state::Fail;
 use prost::Message as _;
 
-use super::{configuration, find, gateway_arn};
+use super::{configuration, find_for_write, gateway_arn};
 use crate::balancers::{self, Pool};
 use crate::calls::CallError;
 use crate::proto::state::{IngressGateway, ServiceIngress, SharedBalancer};
@@ -19,14 +19,14 @@ pub(crate) fn update_gateway(
     request: &ecs::UpdateGatewayRequest,
 ) -> Result<ecs::UpdateGatewayResponse, AwsError> {
     check_enums(request)?;
-    let mut gateway = find(apply.state, apply.scope, request.gateway())?;
+    let mut gateway = find_for_write(apply, request.gateway())?;
     if let Some(role) = &request.infrastructure_role_arn {
         check_infrastructure_role(apply.state, role)?;
         gateway.infrastructure_role_arn.clone_from(role);
     }
     if let Some(asked) = &request.configuration {
         let balancer_count = balancers::of_pool(apply.state, apply.scope, &gateway.name).len();
-        configuration::update(apply.state, gateway.configuration.get_or_insert_default(), asked, balancer_count)?;
+        configuration::update(apply, gateway.configuration.get_or_insert_default(), asked, balancer_count)?;
     }
     if request.propagate_tags.is_some() {
         gateway.propagates_tags = request.propagate_tags() != PropagateGatewayTags::None;
@@ -53,7 +53,7 @@ impl Timed for IngressGateway {
 }
 
 pub(crate) fn finish(apply: &mut Apply<'_>, name: &str) -> Result<(), Fail> {
-    let mut gateway = find(apply.state, apply.scope, name)?;
+    let mut gateway = find_for_write(apply, name)?;
     let pool = gateway.pool();
     for mut balancer in balancers::of_pool(apply.state, apply.scope, &pool.name) {
         let Err(CallError { action, cause }) = apply.atomically(|apply| update_balancer(apply, &pool, &mut balancer))
