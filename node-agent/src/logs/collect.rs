@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use drydock_engine::{FailureKind, RuntimeError};
-use drydock_proto::agent::{LogProgress, StoredLogEvent};
+use drydock_proto::agent::StoredLogEvent;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 
@@ -46,7 +46,7 @@ pub(super) async fn run<R: ContainerRuntime>(
         let begun = tokio::task::spawn_blocking(move || kept.begin(&about.about, clock.now())).await;
         let Ok(taken) = begun else { return };
         let fold = Fold::after(wanted.begins.clone(), taken);
-        match read(&*runtime, &store, &runtime_id, &name, (fold, taken), clock).await {
+        match read(|query| runtime.logs(&runtime_id, query), &store, &name, fold, clock).await {
             Ended::Whole => break,
             Ended::Broken(why) => {
                 if !std::mem::replace(&mut told, true) {
@@ -59,23 +59,38 @@ pub(super) async fn run<R: ContainerRuntime>(
     let _ = tokio::task::spawn_blocking(move || store.end(&name)).await;
 }
 
+type Lines = mpsc::Receiver<Result<LogLine, RuntimeError>>;
+
+/// The lines that a fold may still lack.
+fn rest_of(fold: &Fold, follow: bool) -> LogQuery {
+    let taken = fold.taken();
+    let latest = taken.stdout_at.max(taken.stderr_at) / 1_000_000;
+    LogQuery { follow, tail: None, since: (latest > 0).then(|| latest.saturating_sub(OVERLAP_MS)) }
+}
+
 async fn read(
-    runtime: &impl ContainerRuntime,
+    open: impl Fn(LogQuery) -> Lines,
     store: &Arc<Store>,
-    runtime_id: &str,
     name: &Name,
-    (mut fold, taken): (Fold, LogProgress),
+    mut fold: Fold,
     clock: Clock,
 ) -> Ended {
-    let latest = taken.stdout_at.max(taken.stderr_at) / 1_000_000;
-    let since = (latest > 0).then(|| latest.saturating_sub(OVERLAP_MS));
-    let mut lines = runtime.logs(runtime_id, LogQuery { follow: true, tail: None, since });
+    let mut lines = open(rest_of(&fold, true));
+    let mut is_following = true;
     let mut batch = Vec::with_capacity(LOG_LINES_MAX);
     loop {
         batch.clear();
         let open_until = fold.open_since().map(|since| clock.instant(since) + EVENT_OPEN_MAX);
         let (events, ended) = tokio::select! {
             count = lines.recv_many(&mut batch, LOG_LINES_MAX) => match count {
+                // Docker writes a last line without a line feed only as it closes the log, and version 20.10 usually ends a followed
+                // log before that line. The file has it by then, so the end is read once more.
+                0 if is_following => {
+                    is_following = false;
+                    fold.rewind();
+                    lines = open(rest_of(&fold, false));
+                    continue;
+                }
                 0 => (fold.close(), Some(Ended::Whole)),
                 _ => taken_of(&mut fold, &mut batch, clock.now()),
             },
@@ -131,7 +146,7 @@ async fn keep(store: &Arc<Store>, name: &Name, events: Vec<StoredLogEvent>) -> s
     kept.unwrap_or_else(|error| Err(std::io::Error::other(error)))
 }
 
-async fn drain(mut lines: mpsc::Receiver<Result<LogLine, RuntimeError>>) -> Ended {
+async fn drain(mut lines: Lines) -> Ended {
     while lines.recv().await.is_some() {}
     Ended::Whole
 }
@@ -140,5 +155,41 @@ async fn until(moment: Option<Instant>) {
     match moment {
         Some(moment) => tokio::time::sleep_until(moment).await,
         None => std::future::pending().await,
+    }
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests {
+    use regex::Regex;
+
+    use super::super::answer;
+    use super::super::store::Bounds;
+    use super::super::stream::About;
+    use super::{Arc, Clock, Ended, Fold, LogLine, LogQuery, Store, mpsc, read};
+
+    /// The events of a container that has written three lines at one time, of which a follower gets only two.
+    async fn events(begins: Option<&str>) -> Vec<String> {
+        let open = |query: LogQuery| {
+            let (to, lines) = mpsc::channel(3);
+            for text in ["* one", "* two", "last"].into_iter().take(if query.follow { 2 } else { 3 }) {
+                let time = Some(drydock_engine::timestamp(10_000));
+                to.try_send(Ok(LogLine { time, stream: "stdout", message: text.to_owned() })).unwrap();
+            }
+            lines
+        };
+        let folder = tempfile::tempdir().unwrap();
+        let store = Arc::new(Store::open(folder.path(), Bounds { stream: u64::MAX, total: u64::MAX }).unwrap());
+        let about = About { group_arn: "g".into(), stream: "s".into(), task_arn: "t".into(), container: "app".into() };
+        let fold = Fold::after(begins.map(|begins| Regex::new(begins).unwrap()), store.begin(&about, 5));
+        let ended = read(open, &store, &(about.group_arn, about.stream), fold, Clock::start()).await;
+        assert!(matches!(ended, Ended::Whole));
+        answer::lines(&store.of_task("t")).into_iter().map(|(_, line)| line.message.trim_end().to_owned()).collect()
+    }
+
+    #[tokio::test]
+    async fn a_last_line_that_the_follower_misses_is_kept_once() {
+        assert_eq!(events(None).await, ["* one", "* two", "last"]);
+        assert_eq!(events(Some(r"^\*")).await, ["* one", "* two\nlast"]);
     }
 }

@@ -48,6 +48,16 @@ impl Fold {
         Self { begins, taken, known: taken, ..Self::default() }
     }
 
+    /// The output is read again, so the lines that were taken may come once more. An open event stays open.
+    pub(super) fn rewind(&mut self) {
+        (self.known, self.again) = (self.taken, [0; 2]);
+    }
+
+    /// How far the output is taken.
+    pub(super) fn taken(&self) -> LogProgress {
+        self.taken
+    }
+
     /// Whether a line was taken before.
     fn is_known(&mut self, line: &Line) -> bool {
         let (at, lines) = of(&mut self.known, line.stderr);
