@@ -30,7 +30,8 @@ SERVICES = {
     }},
     "ssm": {"title": "Systems Manager", "model": ("ssm", "2014-11-06"), "rpcs": "Ssm", "operations": {
         "parameter": "PutParameter GetParameter GetParameters GetParametersByPath GetParameterHistory DescribeParameters "
-        "DeleteParameter DeleteParameters AddTagsToResource RemoveTagsFromResource ListTagsForResource StartSession TerminateSession",
+        "DeleteParameter DeleteParameters AddTagsToResource RemoveTagsFromResource ListTagsForResource StartSession TerminateSession "
+        "DescribeSessions",
     }},
     "secretsmanager": {
         "title": "Secrets Manager", "model": ("secretsmanager", "2017-10-17"), "rpcs": "SecretsManager", "operations": {

@@ -148,20 +148,28 @@ impl Verdicts {
     }
 }
 
-/// Whether ECS Exec can't reach a container. People run commands rarely, so this isn't remembered.
+/// Whether ECS Exec can't reach a container whose agent runs. People run commands rarely, so this isn't remembered.
 #[must_use]
 pub fn exec_fails(state: &State, scope: &Scope, task_arn: &str, container: &str) -> bool {
-    if !state.settings().like_aws {
-        return false;
-    }
     let account = account_of(state, scope);
-    let workload = drydock_access::agents::task_of(state, task_arn).and_then(|task| Workload::of_task(&account, task));
-    workload.filter(|workload| *workload.cluster.name != *managed::CLUSTER).is_some_and(|workload| {
+    restricted_workload(&account, task_arn).is_some_and(|workload| {
         let mut containers = workload.definition.container_definitions.iter();
         containers.any(|definition| definition.name() == container && definition.readonly_root_filesystem())
             || network::is_exec_blocked(&account, &workload)
-            || permissions::is_exec_denied(&account, &workload)
     })
+}
+
+/// Whether a task's role keeps its `ExecuteCommandAgent` from running.
+#[must_use]
+pub fn is_exec_denied(account: &Account<'_>, task_arn: &str) -> bool {
+    restricted_workload(account, task_arn).is_some_and(|workload| permissions::is_exec_denied(account, &workload))
+}
+
+/// `None` without the setting, and for Drydock's own tasks.
+fn restricted_workload<'a>(account: &Account<'a>, task_arn: &str) -> Option<Workload<'a>> {
+    let state = account.query.state;
+    let task = drydock_access::agents::task_of(state, task_arn).filter(|_| state.settings().like_aws)?;
+    Workload::of_task(account, task).filter(|workload| *workload.cluster.name != *managed::CLUSTER)
 }
 
 fn account_of<'a>(state: &'a State, scope: &'a Scope) -> Account<'a> {

@@ -1,7 +1,7 @@
 //! What fails under the setting `like_aws`, and where tasks of another architecture run.
 
 use drydock_check::Account;
-use drydock_check::enforcement::{Verdicts, exec_fails};
+use drydock_check::enforcement::{Verdicts, exec_fails, is_exec_denied};
 use drydock_kit::Query;
 use drydock_model::capabilities;
 use drydock_model::fargate::{ANY_ARCHITECTURE, MACHINE_CPU, MACHINE_MEMORY, OPEN_FILES_MAX};
@@ -116,12 +116,12 @@ fn run_task_refuses_a_role_that_trusts_another_service() {
 
 #[test]
 fn exec_needs_a_writable_root_a_permission_and_a_route() {
-    for (is_read_only, action, subnet, like_aws, fails) in [
-        (false, "ssmmessages:*", "Private", true, false),
-        (true, "ssmmessages:*", "Private", true, true),
-        (false, "sqs:*", "Private", true, true),
-        (false, "ssmmessages:*", "PublicA", true, true),
-        (true, "sqs:*", "PublicA", false, false),
+    for (is_read_only, action, subnet, like_aws, fails, is_denied) in [
+        (false, "ssmmessages:*", "Private", true, false, false),
+        (true, "ssmmessages:*", "Private", true, true, false),
+        (false, "sqs:*", "Private", true, false, true),
+        (false, "ssmmessages:*", "PublicA", true, true, false),
+        (true, "sqs:*", "PublicA", false, false, false),
     ] {
         let mut template = stack();
         let resources = &mut template["Resources"];
@@ -132,9 +132,10 @@ fn exec_needs_a_writable_root_a_permission_and_a_route() {
         definition["ContainerDefinitions"][0]["ReadonlyRootFilesystem"] = json!(is_read_only);
         let mut site = Site::new(&template, like_aws);
         let arn = site.run(subnet).unwrap().task_arn;
+        let World { state, scope, .. } = &site.world;
         assert_eq!(
-            exec_fails(&site.world.state, &site.world.scope, &arn, "app"),
-            fails,
+            (exec_fails(state, scope, &arn, "app"), is_exec_denied(&Account::new(Query::new(state, scope)), &arn)),
+            (fails, is_denied),
             "{is_read_only} {action} {subnet}"
         );
     }

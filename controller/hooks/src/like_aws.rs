@@ -3,9 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, PoisonError};
 
+use drydock_check::Account;
 use drydock_check::enforcement::{self, Verdicts};
-use drydock_kit::{AwsError, Scope, State};
+use drydock_kit::{AwsError, Query, Scope, State};
+use drydock_model::status::ContainerStatus;
 use drydock_proto::agent::AssignedTask;
+use drydock_proto::ecs::Task;
 use drydock_proto::edge::Table;
 use drydock_proto::resolver::entry::Kind;
 use drydock_proto::resolver::{Entry, Zone};
@@ -53,9 +56,29 @@ pub fn omit_listeners(table: &mut Table, closed: &BTreeSet<String>) {
     }
 }
 
-/// ECS gives the same error whatever keeps its agent in the container from connecting.
+/// Refuses a command if ECS's agent in the container wouldn't run, or couldn't connect.
 pub fn check_exec(state: &State, scope: &Scope, place: &ExecPlace) -> Result<(), AwsError> {
+    if enforcement::is_exec_denied(&Account::new(Query::new(state, scope)), &place.task_arn) {
+        return Err(ExecPlace::not_ready());
+    }
     if enforcement::exec_fails(state, scope, &place.task_arn, &place.container) { Err(not_connected()) } else { Ok(()) }
+}
+
+/// Shows the agents of ECS Exec as PENDING in the tasks whose roles keep them from running.
+pub fn hold_back_exec_agents(state: &State, scope: &Scope, tasks: &mut [Task]) {
+    if !state.settings().like_aws {
+        return;
+    }
+    let account = Account::new(Query::new(state, scope));
+    let is_denied =
+        |task: &Task| task.enable_execute_command() && enforcement::is_exec_denied(&account, task.task_arn());
+    let containers = tasks.iter_mut().filter(|task| is_denied(task)).flat_map(|task| &mut task.containers);
+    for agent in containers.flat_map(|container| &mut container.managed_agents) {
+        if agent.last_status() == ContainerStatus::Running.as_str() {
+            agent.last_status = Some(ContainerStatus::Pending.as_str().to_owned());
+            agent.last_started_at = None;
+        }
+    }
 }
 
 /// The private zones of one resolver's directory, by their keys.

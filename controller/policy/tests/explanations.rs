@@ -83,8 +83,10 @@ fn a_refusal_reads_like_awss_message() {
     let Decision::Denied(refusal) = decide(Principal::Anonymous, &denying, Some(QUEUE)) else { panic!() };
     assert_eq!(refusal.statement.as_deref(), Some("statement Never of the policy"));
     assert_eq!(refusal.to_string(), "a resource-based policy has an explicit deny");
+    assert_eq!(refusal.message_ending(), "with an explicit deny in a resource-based policy");
     let lack = Refusal { layer: Layer::Identity, statement: None, ..refusal };
     assert_eq!(lack.to_string(), "no identity-based policy allows the sqs:SendMessage action");
+    assert_eq!(lack.message_ending(), "because no identity-based policy allows the sqs:SendMessage action");
 }
 
 #[test]

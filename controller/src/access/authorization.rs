@@ -2,7 +2,10 @@
 
 use drydock_access::roles::{self, is_among};
 use drydock_access::{agents, denied};
+use drydock_check::Account;
+use drydock_check::permissions::session_denial;
 use drydock_controller_hooks::host::caller::{Caller, Rights};
+use drydock_kit::Query;
 use drydock_kit::authorization::Permission;
 use drydock_model::error::AwsError;
 use drydock_proto::control::Origin;
@@ -44,6 +47,33 @@ const DATA_EVENTS: &[&str] = &[
 const RECORDED_READS: &str = "ecs:ExecuteCommand secretsmanager:BatchGetSecretValue secretsmanager:GetSecretValue ssm:GetParameter* \
     ssm:StartSession ssm:TerminateSession";
 
+/// Why a request is refused.
+pub(super) struct Objection {
+    /// `None` if the objection is to the whole request.
+    pub(super) resource: Option<String>,
+    /// The end of AWS's message, which follows the resource.
+    pub(super) message_ending: String,
+}
+
+impl Objection {
+    pub(super) fn because(why: &str) -> Self {
+        Self { resource: None, message_ending: format!("because {why}") }
+    }
+
+    /// AWS's message. `origin` has the action, and all resources of the request.
+    fn message(&self, principal: &str, origin: &Origin) -> String {
+        let resource = format!("{:.AUDIT_TEXT_CHARS_MAX$}", self.resource.as_ref().unwrap_or(&origin.resource));
+        // Two services word the message in their own way.
+        let (action, resource) = match origin.action.split_once(':') {
+            Some(("s3", _)) => (origin.action.clone(), format!("\"{resource}\"")),
+            Some(("sns", name)) => (format!("SNS:{name}"), resource),
+            _ => (origin.action.clone(), resource),
+        };
+        let ending = self.message_ending.replace(&origin.action, &action);
+        format!("User: {principal} is not authorized to perform: {action} on resource: {resource} {ending}")
+    }
+}
+
 fn describe(origin: &mut Origin, permission: &Permission) {
     origin.action = permission.action.chars().take(AUDIT_TEXT_CHARS_MAX).collect();
     origin.resource = permission.resources.join(" ");
@@ -76,7 +106,7 @@ impl Core {
         }
         self.authorize(caller, &Permission::of(state, &caller.scope, package, operation, &fields))?;
         // A user's role has no policies, and includes the passing of any role in the operations that it allows.
-        if request.is_write() && matches!(caller.rights, Rights::Task(_) | Rights::Automation(_)) {
+        if request.is_write() && caller.has_policies() {
             for permission in Permission::dependent(state, &caller.scope, package, operation, &fields) {
                 // The trail has both the missing permission and the request that it has stopped.
                 self.authorize(&mut caller.clone(), &permission)
@@ -93,19 +123,20 @@ impl Core {
     pub(crate) fn authorize(&self, caller: &mut Caller, permission: &Permission) -> Result<(), AwsError> {
         let objection = match &caller.rights {
             Rights::All => None,
-            Rights::User(user) => roles::objection(user, permission),
+            Rights::User(user) => roles::objection(user, permission).as_deref().map(Objection::because),
             Rights::Task(task) => task_roles::objection(self, *task, permission),
             Rights::Automation(actor) => automation::objection(self, actor, permission),
+            Rights::Session(role) => self.objection_to_session(role, permission),
             Rights::Agent(_, row) => match row.instance_key() {
                 Some(instance) if agents::allows(&self.view.now().state, instance, permission) => None,
                 // An agent that enrolled while its session was opening is tied to its instance at its next session.
                 None if !self.is_closed() => None,
-                _ => Some("no task on this agent's instance needs it".to_owned()),
+                _ => Some(Objection::because("no task on this agent's instance needs it")),
             },
-            Rights::Edge | Rights::Nothing(_) => Some("the caller isn't a user".to_owned()),
+            Rights::Edge | Rights::Nothing(_) => Some(Objection::because("the caller isn't a user")),
         };
-        if let Some(why) = objection {
-            return Err(self.refuse(caller, permission, &why));
+        if let Some(objection) = objection {
+            return Err(self.object(caller, permission, &objection));
         }
         if !DATA_EVENTS.contains(&permission.action.as_str()) {
             describe(&mut caller.origin, permission);
@@ -116,14 +147,41 @@ impl Core {
         Ok(())
     }
 
-    /// Records a refusal, and returns AWS's exception for it.
+    fn objection_to_session(&self, role: &str, permission: &Permission) -> Option<Objection> {
+        let state = &self.view.now().state;
+        let account = Account::new(Query::at(state, &self.scope, self.clock.now_ms()));
+        let (resource, refusal) = session_denial(&account, role, permission)?;
+        Some(Objection { resource: Some(resource.to_owned()), message_ending: refusal.message_ending() })
+    }
+
+    /// Records a refusal, and returns AWS's exception for it. `why` follows "because".
     pub(crate) fn refuse(&self, caller: &Caller, permission: &Permission, why: &str) -> AwsError {
+        self.object(caller, permission, &Objection::because(why))
+    }
+
+    fn object(&self, caller: &Caller, permission: &Permission, objection: &Objection) -> AwsError {
         let mut caller = caller.clone();
         describe(&mut caller.origin, permission);
         self.record(&caller, Some("AccessDeniedException"));
-        let Caller { principal, origin: Origin { action, resource, .. }, .. } = caller;
-        denied(format!(
-            "User: {principal} is not authorized to perform: {action} on resource: {resource} because {why}"
-        ))
+        denied(objection.message(&caller.principal, &caller.origin))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Objection, Origin};
+
+    #[test]
+    fn a_denial_names_one_resource_in_the_words_of_its_service() {
+        let objection = Objection { resource: Some("b".to_owned()), ..Objection::because("of this") };
+        for (action, expected) in [
+            ("ecs:StopTask", "ecs:StopTask on resource: b"),
+            ("s3:PutObject", "s3:PutObject on resource: \"b\""),
+            ("sns:Publish", "SNS:Publish on resource: b"),
+        ] {
+            let origin = Origin { action: action.to_owned(), resource: "a b".to_owned(), ..Origin::default() };
+            let expected = format!("User: ann is not authorized to perform: {expected} because of this");
+            assert_eq!(objection.message("ann", &origin), expected);
+        }
     }
 }

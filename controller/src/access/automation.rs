@@ -1,12 +1,13 @@
 //! Holds the calls of stacks, schedules, rules and state machines to their roles, as [`super::task_roles`] does for tasks.
 
-use drydock_access::Denial;
 use drydock_access::denials::{self, Automation};
+use drydock_access::{Denial, Trust};
 use drydock_check::Account;
 use drydock_check::permissions::admits_source;
 use drydock_kit::authorization::Permission;
 use drydock_kit::{Actor, Millis, Query, Scope, ServiceProblem, State};
 
+use super::authorization::Objection;
 use super::task_roles;
 use crate::core::Core;
 use crate::limits::PROBLEMS_OF_A_KIND_MAX;
@@ -15,19 +16,30 @@ use crate::limits::PROBLEMS_OF_A_KIND_MAX;
 const REPORTED_MS: Millis = 25 * 3_600_000;
 
 /// Why a call is refused. `None` if it is allowed, or if the lack is only reported.
-pub(super) fn objection(core: &Core, actor: &Actor, permission: &Permission) -> Option<String> {
+pub(super) fn objection(core: &Core, actor: &Actor, permission: &Permission) -> Option<Objection> {
     let automation = Automation::of(actor)?;
-    if actor.role.is_empty() && is_invited(&core.view.now().state, &core.scope, &actor.source, permission) {
+    let state = &core.view.now().state;
+    if actor.role.is_empty()
+        && (ignores_creator(state, &actor.source) || is_invited(state, &core.scope, &actor.source, permission))
+    {
         return None;
     }
-    let reason = task_roles::objection_to_role(
+    let objection = task_roles::objection_to_role(
         core,
         automation.role,
         automation.subject(),
         permission,
         &permission.live_keys(),
     )?;
-    (!automation.is_exempt(&core.view.now().state)).then_some(reason)
+    (!automation.is_exempt(state)).then_some(objection)
+}
+
+/// On AWS, only a stack acts with its creator's rights. `like_aws` alone therefore doesn't hold a rule or a bucket to the role that
+/// has deployed it, and evaluates the target's own policy instead.
+fn ignores_creator(state: &State, source: &str) -> bool {
+    let trust = Trust::of(state);
+    let is_stack = source.split(':').nth(2) == Some("cloudformation");
+    !is_stack && state.settings().like_aws && !trust.required && trust.task_roles.is_empty()
 }
 
 /// As on AWS, a bucket, a log group or a rule without a role may deliver to a resource whose own policy allows that.

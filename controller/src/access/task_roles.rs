@@ -15,6 +15,7 @@ use drydock_proto::raft::{Measurements, ObservedCall};
 use drydock_state::command::SCHEMA_STRICTER;
 use drydock_state::{DefinitionKey, State, TaskKey};
 
+use super::authorization::Objection;
 use crate::core::Core;
 use crate::limits::{AUDIT_TEXT_CHARS_MAX, DENIAL_KEYS_BYTES_MAX, MISSING_PERMISSIONS_SHOWN_MAX};
 
@@ -41,9 +42,9 @@ pub(crate) fn secret(core: &Core, task_arn: &str) -> Option<String> {
 }
 
 /// Why a task's request is refused. `None` if its role allows the request, or if the lack is only reported.
-pub(super) fn objection(core: &Core, task: TaskKey, permission: &Permission) -> Option<String> {
+pub(super) fn objection(core: &Core, task: TaskKey, permission: &Permission) -> Option<Objection> {
     let state = &core.view.now().state;
-    let Some(task) = state.task(task) else { return Some("the task no longer exists".to_owned()) };
+    let Some(task) = state.task(task) else { return Some(Objection::because("the task no longer exists")) };
     let role = denials::task_role(state, task);
     let mut keys = permission.live_keys();
     // A task calls for itself, and its session has no tags of its own.
@@ -84,7 +85,7 @@ pub(super) fn objection_to_role(
     subject: String,
     permission: &Permission,
     keys: &Context,
-) -> Option<String> {
+) -> Option<Objection> {
     let state = &core.view.now().state;
     let action = permission.action_in_policies();
     let is_enforced = denials::is_enforced(state, action);
@@ -103,7 +104,7 @@ pub(super) fn objection_to_role(
         let context = keys.to_record(DENIAL_KEYS_BYTES_MAX);
         tokio::spawn(remember(core.arc(), Denial { subject, action: action.to_owned(), resource, at: 0, context }));
     }
-    lack.is_refused.then_some(lack.reason)
+    lack.is_refused.then(|| Objection { resource: Some(resource.to_owned()), message_ending: lack.message_ending })
 }
 
 /// A failure is dropped, because the task's next request tries again.

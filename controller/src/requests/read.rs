@@ -7,7 +7,7 @@ use drydock_controller_hooks::host::answers::Answer;
 use drydock_controller_hooks::host::caller::{Caller, Rights};
 use drydock_controller_hooks::host::errors::ApiError;
 use drydock_controller_hooks::host::view::Version;
-use drydock_controller_hooks::restrictions;
+use drydock_controller_hooks::{like_aws, restrictions};
 use drydock_kit::Origin;
 use drydock_kit::proto::recorded;
 use drydock_model::error::AwsError;
@@ -94,7 +94,7 @@ impl Core {
 
     fn read_in(&self, version: &Version, request: &Request, caller: &Caller) -> Result<Answer, ApiError> {
         let (state, scope) = (&version.state, &caller.scope);
-        let response = match request {
+        let mut response = match request {
             Request::ExecuteCommand(request) => {
                 Response::ExecuteCommand(Box::new(self.execute_command(state, caller, request)?))
             }
@@ -104,8 +104,14 @@ impl Core {
             Request::Ssm(ssm::Request::TerminateSession(request)) => {
                 Response::Ssm(ssm::Response::TerminateSession(Box::new(self.terminate_session(request)?)))
             }
+            Request::Ssm(ssm::Request::DescribeSessions(request)) => {
+                Response::Ssm(ssm::Response::DescribeSessions(Box::new(self.describe_sessions(state, scope, request)?)))
+            }
             request => masked(self.services.of(request).read(self, state, scope, request)?, request, caller)?,
         };
+        if let Response::DescribeTasks(described) = &mut response {
+            like_aws::hold_back_exec_agents(state, scope, &mut described.tasks);
+        }
         Ok(Answer { response, index: version.index })
     }
 

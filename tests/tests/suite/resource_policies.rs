@@ -133,7 +133,7 @@ impl<'a> Stage<'a> {
         self.refused(put, "dynamodb:PutItem", "no identity-based policy").await?;
         self.set_role(&[statement("Allow", &["*"], &json!({})), statement("Deny", &["dynamodb:GetItem"], &json!({}))])?;
         let get = call(&self.task, "dynamodb:GetItem", &json!({ "TableName": "orders", "Key": item }));
-        self.refused(get, "dynamodb:GetItem", "an identity-based policy has an explicit deny").await
+        self.refused(get, "dynamodb:GetItem", "with an explicit deny in an identity-based policy").await
     }
 
     async fn a_resources_policy_denies_and_allows(&self) -> Result<()> {
@@ -141,7 +141,7 @@ impl<'a> Stage<'a> {
         self.set_role(&[statement("Allow", &["*"], &json!({}))])?;
         self.set_resources("Deny", &actions).await?;
         for (action, response) in self.reads() {
-            self.refused(response, action, "a resource-based policy has an explicit deny").await?;
+            self.refused(response, action, "with an explicit deny in a resource-based policy").await?;
         }
         says(self.task.cluster, &["service", "explain", "site"], &actions).await?;
         self.set_role(&[statement("Allow", &["sqs:*"], &json!({}))])?;

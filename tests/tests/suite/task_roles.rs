@@ -63,10 +63,8 @@ async fn a_missing_permission_is_reported_then_refused_and_then_granted() -> Res
     iam(&admin, &format!("Action=PutRolePolicy&PolicyName=send&PolicyDocument={policy}"))?;
     assert!(!cluster.command(&EXPLAIN)?.ok()?.contains("sqs:"));
     assert!(send(&task, "jobs")?.ends_with("200") && send(&task, "other")?.ends_with("403"));
-    assert!(
-        task.signed("s3", "/jobs/copy", &["-XPUT", "-H", "x-amz-copy-source: private/key"])?
-            .contains("s3:GetObject on resource: arn:aws:s3:::private/key")
-    );
+    let copy = task.signed("s3", "/jobs/copy", &["-XPUT", "-H", "x-amz-copy-source: private/key"])?;
+    assert!(copy.replace("&quot;", "\"").contains(r#"s3:GetObject on resource: "arn:aws:s3:::private/key""#), "{copy}");
 
     cluster.run("trust configure --task-roles report")?;
     let Web { key, session_token, .. } = task;

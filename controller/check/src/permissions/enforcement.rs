@@ -1,5 +1,5 @@
-//! Decides a live request of a task or of automation, by the policies of its role and of its resource. The controller asks when the
-//! request arrives. `explain`, `status` and `check` ask again for a recorded request, to see whether it has been allowed since.
+//! Decides a live request of a task, of automation or of a session, by the policies of its role and of its resource. The controller asks
+//! when the request arrives. `explain`, `status` and `check` ask again for a recorded request, to see whether it has been allowed since.
 
 use std::sync::Arc;
 
@@ -7,10 +7,10 @@ use drydock_access::{Denial, Trust, denials};
 use drydock_kit::authorization::{Authorization, Permission};
 use drydock_kit::{Query, Registry, Scope};
 use drydock_model::arn::partition;
-use drydock_policy::{Arn, Context, Decision, Principal, Request, RolePolicies};
+use drydock_policy::{Arn, Context, Decision, Principal, Refusal, Request, RolePolicies};
 
 use super::call::{Actor, Call, Purpose, regional_arn, s3_arn, universal_keys};
-use super::judge;
+use super::judge::{self, Problem};
 use super::resources::Guard;
 use crate::Account;
 use crate::Consequence::BrokenFeature;
@@ -39,6 +39,8 @@ pub struct Attempt<'a> {
 pub struct Lack {
     /// A clause that can follow "because".
     pub reason: String,
+    /// The end of AWS's message, which follows the resource.
+    pub message_ending: String,
     /// Whether the cluster refuses the request. Otherwise it only reports the lack.
     pub is_refused: bool,
 }
@@ -83,6 +85,24 @@ pub fn first_lack<'a>(
     reported
 }
 
+/// The resource on which a session of AssumeRole is refused, with the cause. Deployment tools use such sessions, so a doubt never
+/// refuses one, whatever the mode of task roles is.
+#[must_use]
+pub fn session_denial<'a>(account: &Account<'_>, role: &str, permission: &'a Permission) -> Option<(&'a str, Refusal)> {
+    let (state, action) = (account.query.state, permission.action_in_policies());
+    // STS lets anybody assume any role, and AWS's policies say nothing about Drydock's own actions.
+    let is_exempt = action.starts_with("sts:") || action.starts_with("drydock:");
+    if is_exempt || !state.settings().like_aws || !denials::is_enforced(state, action) {
+        return None;
+    }
+    let keys = &permission.live_keys();
+    permission.resources.iter().find_map(|resource| {
+        let attempt = Attempt { action, resource, keys, is_continuation: permission.is_continuation };
+        let refusal = in_region_of(account, resource, |account| attempt.refusal_of_session(account, role))?;
+        Some((resource.as_str(), refusal))
+    })
+}
+
 impl<'a> Attempt<'a> {
     /// The attempt of a record, with the record's keys.
     #[must_use]
@@ -109,12 +129,16 @@ impl<'a> Attempt<'a> {
         let is_enforced = denials::is_enforced(state, self.action);
         let trust = Trust::of(state);
         let is_chosen = trust.task_roles == "enforce";
+        let mut message_ending = None;
         let (reason, is_strict) = match account.policies.role(account, role) {
             None if role.is_empty() => ("the task has no task role".to_owned(), true),
             None => ("the role doesn't exist in IAM".to_owned(), is_chosen || trust.required),
             Some(policies) => match self.decide(account, &policies) {
                 (Decision::Allowed, _) => return None,
-                (Decision::Denied(refusal), _) => (refusal.to_string(), is_chosen || trust.required),
+                (Decision::Denied(refusal), _) => {
+                    message_ending = Some(refusal.message_ending());
+                    (refusal.to_string(), is_chosen || trust.required)
+                }
                 (Decision::Undecided(_), true) if self.is_continuation => return None,
                 // Such a request has worked in closed clusters, and may work on AWS. Only the mode `enforce` refuses it.
                 (Decision::Undecided(doubt), true) => (doubt, is_chosen),
@@ -126,7 +150,23 @@ impl<'a> Attempt<'a> {
             let actor = Actor::role(account, &judge::role_resource(account, role), role);
             state.settings().like_aws && judge::certain_denial(account, &self.as_call(&actor)).is_some()
         };
-        Some(Lack { reason, is_refused: is_enforced && (is_strict || fails_on_aws()) })
+        let message_ending = message_ending.unwrap_or_else(|| format!("because {reason}"));
+        Some(Lack { reason, message_ending, is_refused: is_enforced && (is_strict || fails_on_aws()) })
+    }
+
+    /// Why AWS is certain to refuse the attempt of any session of the role.
+    fn refusal_of_session(&self, account: &Account<'_>, role: &str) -> Option<Refusal> {
+        // A session may do whatever a task with the same role may do.
+        self.lack_in_region(account, role)?;
+        // Unlike a task, a person may have signed in with a second factor, so that key stays unknown.
+        let actor = Actor {
+            context: universal_keys(account),
+            ..Actor::role(account, &judge::role_resource(account, role), role)
+        };
+        judge::objections(account, &self.as_call(&actor)).into_iter().find_map(|objection| match objection.problem {
+            Problem::Denied(refusal) if objection.action == self.action => Some(refusal),
+            _ => None,
+        })
     }
 
     /// The decision, and whether only the resource's policy leaves it open.

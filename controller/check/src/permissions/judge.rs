@@ -63,7 +63,7 @@ pub(super) fn certain_denial(account: &Account<'_>, call: &Call) -> Option<Strin
     };
     let resource = objection.call.resource.as_deref().unwrap_or("*");
     let reason = match &objection.problem {
-        Problem::Denied(refusal) => format!(" because {refusal}"),
+        Problem::Denied(refusal) => format!(" {}", refusal.message_ending()),
         _ => String::new(),
     };
     Some(format!("User: {user} is not authorized to perform: {} on resource: {resource}{reason}", objection.action))

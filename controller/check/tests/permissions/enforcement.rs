@@ -2,7 +2,7 @@
 
 use drydock_access::{Change, Trust, command};
 use drydock_check::Account;
-use drydock_check::permissions::{admits_source, first_lack};
+use drydock_check::permissions::{admits_source, first_lack, session_denial};
 use drydock_kit::authorization::Permission;
 use drydock_kit::{Query, Scope};
 use drydock_policy::Context;
@@ -302,4 +302,56 @@ fn a_condition_can_name_a_service_of_cloud_map() {
         let ask = |name| outcome(&world, &format!("servicediscovery:{operation}"), &json!({ field: name }));
         assert_eq!(["own", "other"].map(ask), ["allowed", "refused"]);
     }
+}
+
+/// The end of the message with which an open cluster refuses a session's CreateCluster.
+fn denial_of_session(like_aws: bool, mode: &str, own: &[Value], attached: Option<&str>) -> Option<String> {
+    let mut world = World::with(drydock_services::ALL.0);
+    world.apply(command(Change::Update(Trust { task_roles: mode.into(), ..Trust::default() })));
+    let trust = json!({ "Effect": "Allow", "Principal": "*", "Action": "sts:AssumeRole" });
+    done(&mut world, "iam:CreateRole", json!({ "RoleName": "app", "AssumeRolePolicyDocument": document(&[trust]) }));
+    if !own.is_empty() {
+        let request = json!({ "RoleName": "app", "PolicyName": "own", "PolicyDocument": document(own) });
+        done(&mut world, "iam:PutRolePolicy", request);
+    }
+    if let Some(name) = attached {
+        let request = json!({ "RoleName": "app", "PolicyArn": format!("arn:aws:iam::aws:policy/{name}") });
+        done(&mut world, "iam:AttachRolePolicy", request);
+    }
+    world.apply(Command::PutSettings(Settings { like_aws, ..*world.state.settings() }));
+    let request = json!({ "clusterName": "shop" });
+    let permission = Permission::of(&world.state, &world.scope, "ecs", "CreateCluster", &request);
+    let account = Account::new(Query::new(&world.state, &world.scope));
+    let (resource, refusal) = session_denial(&account, ROLE, &permission)?;
+    assert_eq!(resource, arn("ecs", "cluster/shop"));
+    Some(refusal.message_ending())
+}
+
+#[test]
+fn a_session_is_refused_only_where_aws_is_certain_to_refuse_it() {
+    let (allow, deny) = (statement("Allow", "", &json!({})), statement("Deny", "", &json!({})));
+    let denying = [allow.clone(), deny];
+    let explicit = Some("with an explicit deny in an identity-based policy");
+    let implicit = Some("because no identity-based policy allows the ecs:CreateCluster action");
+    let second_factor = statement("Deny", "", &json!({ "BoolIfExists": { "aws:MultiFactorAuthPresent": "false" } }));
+    let office = statement("Allow", "", &json!({ "IpAddress": { "aws:SourceIp": "192.0.2.0/24" } }));
+    for mode in ["", "enforce"] {
+        assert_eq!(denial_of_session(true, mode, &denying, None).as_deref(), explicit);
+        assert_eq!(denial_of_session(true, mode, &[], None).as_deref(), implicit);
+        assert_eq!(denial_of_session(true, mode, &[], Some("AdministratorAccess")), None);
+        assert_eq!(denial_of_session(true, mode, &[], Some("PolicyThatDrydockLacks")), None);
+        assert_eq!(denial_of_session(true, mode, &[allow.clone(), second_factor.clone()], None), None);
+        assert_eq!(denial_of_session(true, mode, std::slice::from_ref(&office), None), None);
+        assert_eq!(denial_of_session(false, mode, &denying, None), None);
+    }
+    assert_eq!(denial_of_session(true, "report", &denying, None), None);
+}
+
+#[test]
+fn a_new_revision_has_no_number_yet() {
+    let mut world = World::with(drydock_services::ALL.0);
+    let request = json!({ "family": "web", "containerDefinitions": [{ "name": "app", "image": "app", "memory": 64 }] });
+    done(&mut world, "ecs:RegisterTaskDefinition", request.clone());
+    let permission = Permission::of(&world.state, &world.scope, "ecs", "RegisterTaskDefinition", &request);
+    assert_eq!(permission.resources, [arn("ecs", "task-definition/web:*")]);
 }

@@ -39,6 +39,8 @@ pub enum Rights {
     Task(TaskKey),
     /// A stack, a schedule, a rule or a state machine that a role limits.
     Automation(Arc<Actor>),
+    /// A session of AssumeRole under `like_aws`, with its role's ARN. Only open clusters have it, so it only takes rights away.
+    Session(Arc<str>),
     /// A caller without valid credentials in a closed cluster, with the reason.
     Nothing(&'static str),
 }
@@ -114,6 +116,11 @@ impl Caller {
         // The root user's ARN has the region's partition.
         let principal = if self.principal.ends_with(":root") { account_settings::root(&scope) } else { self.principal };
         Self { scope, principal, ..self }
+    }
+
+    /// Whether the policies of an IAM role limit it.
+    pub fn has_policies(&self) -> bool {
+        matches!(self.rights, Rights::Task(_) | Rights::Automation(_) | Rights::Session(_))
     }
 
     /// Whether it is a user, and not the root user.

@@ -3,7 +3,7 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use drydock_kit::Origin::{Aws, Gap};
-use drydock_kit::{SCHEMA_KEPT_DATA, State, Violations};
+use drydock_kit::{SCHEMA_KEPT_DATA, Scope, State, Violations};
 use drydock_model::arn::partition;
 use drydock_model::error::{AwsError, ExceptionName};
 use drydock_proto::sts::{
@@ -14,7 +14,7 @@ use drydock_requests::sts::{Request, Response};
 use siphasher::sip128::SipHasher24;
 
 use super::tags;
-use crate::host::caller::Caller;
+use crate::host::caller::{Caller, Rights};
 
 /// Seconds that a session may last.
 const SESSION_SECONDS: std::ops::RangeInclusive<i32> = 900..=43_200;
@@ -24,17 +24,38 @@ const TOKEN_DEFAULT_SECONDS: i32 = 43_200;
 
 /// A session's token is this text followed by the session's ARN, so that no controller has to remember sessions.
 const SESSION_TOKEN_PREFIX: &str = "drydock-session:";
+/// Ends the token of a session that is held to its role. A stack may create the very role that its tool has assumed, and that role
+/// has no policies at first, so only a role that existed before the session counts. Earlier releases skip this as a malformed tag key.
+const HELD_SUFFIX: &str = "!*";
 /// Characters of an ARN, as on AWS.
 const ARN_CHARS_MAX: usize = 2_048;
 
-/// The ARN and the transitive tag keys of the session that a token claims. Anybody can write such a token, so it must never grant
-/// anything.
-pub fn claimed_session(token: &str) -> Option<(String, Vec<String>)> {
+/// The caller that a token claims in an open cluster. Anybody can write such a token, so it must never grant anything.
+///
+/// `None` if the request is the root user's: STS sees every session, but other services see only those that are held to their role.
+pub fn session_caller(state: &State, scope: &Scope, token: &str, service: &str) -> Option<Caller> {
     let decoded = STANDARD.decode(token).ok().and_then(|bytes| String::from_utf8(bytes).ok());
-    let token = decoded.as_deref().unwrap_or(token);
-    let (arn, keys) = tags::split_token(token.strip_prefix(SESSION_TOKEN_PREFIX)?);
-    let is_session = arn.contains(":assumed-role/") || arn.contains(":federated-user/");
-    (is_plain_arn(arn) && is_session).then(|| (arn.to_owned(), keys))
+    let claim = decoded.as_deref().unwrap_or(token).strip_prefix(SESSION_TOKEN_PREFIX)?;
+    let held_claim = claim.strip_suffix(HELD_SUFFIX);
+    let (arn, transitive_tag_keys) = tags::split_token(held_claim.unwrap_or(claim));
+    if !is_plain_arn(arn) || !(arn.contains(":assumed-role/") || arn.contains(":federated-user/")) {
+        return None;
+    }
+    let rights = match held_claim.and_then(|_| limiting_role(state, scope, arn)) {
+        Some(role) => Rights::Session(role.into()),
+        None if service == "sts" => Rights::All,
+        None => return None,
+    };
+    Some(Caller { rights, transitive_tag_keys, ..Caller::named(scope.clone(), arn.to_owned()) })
+}
+
+/// The ARN of a session's role, if `like_aws` is on and IAM has the role.
+fn limiting_role(state: &State, scope: &Scope, session: &str) -> Option<String> {
+    if !state.settings().like_aws || account_of(session) != Some(scope.account.as_str()) {
+        return None;
+    }
+    let (name, _) = session.split_once(":assumed-role/")?.1.split_once('/')?;
+    Some(drydock_iam::read_role(state, scope, name)?.arn)
 }
 
 /// Whether a text fits into a header and into a line of the log.
@@ -81,7 +102,7 @@ pub(crate) fn read(state: &State, caller: &Caller, request: &Request, now: u64) 
     })
 }
 
-/// Any role can be taken on, also one that nobody made, as tasks may name any: the keys open nothing that others don't.
+/// Any role can be assumed, even one that doesn't exist, because the keys allow nothing that other keys don't.
 fn assume_role(
     state: &State,
     caller: &Caller,
@@ -109,8 +130,12 @@ fn assume_role(
             caller.scope.account
         );
     }
+    let mut claim = tags::in_token(&arn, caller, request);
+    if limiting_role(state, &caller.scope, &arn).is_some() {
+        claim.push_str(HELD_SUFFIX);
+    }
     Ok(AssumeRoleResponse {
-        credentials: Some(credentials(state, &tags::in_token(&arn, caller, request), now, seconds)),
+        credentials: Some(credentials(state, &claim, now, seconds)),
         source_identity: request.source_identity.clone(),
         assumed_role_user: Some(AssumedRoleUser { assumed_role_id: session_id(state, &arn), arn: Some(arn.clone()) }),
         ..AssumeRoleResponse::default()
@@ -173,8 +198,9 @@ fn credentials(state: &State, session: &str, now: u64, seconds: i32) -> Credenti
     let made_up = |kind: &str| id(kind, &format!("{kind} {session} {now}"));
     let end = i64::try_from(now / 1_000).unwrap_or_default() + i64::from(seconds);
     Credentials {
-        access_key_id: Some(made_up("ASIA")),
-        secret_access_key: Some(made_up("secret")),
+        // As on AWS, a key's id has 20 characters, and its secret has 40.
+        access_key_id: Some(format!("{:.20}", made_up("ASIA"))),
+        secret_access_key: Some(format!("{:.40}", made_up("secret") + &made_up("key"))),
         session_token: Some(token),
         expiration: Some(prost_types::Timestamp { seconds: end, nanos: 0 }),
     }
@@ -204,15 +230,28 @@ fn id(kind: &str, of: &str) -> String {
 mod tests {
     use drydock_model::arn::Scope;
 
-    use super::{Request, Response, read};
+    use super::{Request, Response, Rights, State, read, session_caller};
     use crate::host::caller::Caller;
+
+    #[test]
+    fn without_like_aws_only_sts_sees_a_session() {
+        let scope = Scope { region: "us-east-1".into(), account: "123456789012".into() };
+        let session = "arn:aws:sts::123456789012:assumed-role/deployer/work";
+        for suffix in ["", "!*"] {
+            let token = format!("drydock-session:{session}!dGVhbQ{suffix}");
+            let seen_by = |service| session_caller(&State::default(), &scope, &token, service);
+            assert_eq!(seen_by("ecs"), None);
+            let seen = seen_by("sts").map(|caller| (caller.principal, caller.rights, caller.transitive_tag_keys));
+            assert_eq!(seen, Some((session.to_owned(), Rights::All, vec!["team".to_owned()])));
+        }
+    }
 
     #[test]
     fn whose_credentials_they_are_is_said() {
         let scope = Scope { region: "us-east-1".into(), account: "123456789012".into() };
         let said = |caller: &Caller| {
             let Ok(Response::GetCallerIdentity(said)) =
-                read(&super::State::default(), caller, &Request::GetCallerIdentity(Box::default()), 0)
+                read(&State::default(), caller, &Request::GetCallerIdentity(Box::default()), 0)
             else {
                 unreachable!("it is always answered")
             };

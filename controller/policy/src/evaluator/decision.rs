@@ -50,17 +50,36 @@ pub enum Layer {
     ResourceControl,
 }
 
+impl Layer {
+    /// AWS's name for the kind, with its article.
+    const fn words(self) -> (&'static str, &'static str) {
+        match self {
+            Self::Identity => ("an", "identity-based policy"),
+            Self::Boundary => ("a", "permissions boundary"),
+            Self::Resource => ("a", "resource-based policy"),
+            Self::Endpoint => ("a", "VPC endpoint policy"),
+            Self::Session => ("a", "session policy"),
+            Self::ServiceControl => ("a", "service control policy"),
+            Self::ResourceControl => ("a", "resource control policy"),
+        }
+    }
+}
+
+impl Refusal {
+    /// The end of AWS's message, which follows the resource.
+    #[must_use]
+    pub fn message_ending(&self) -> String {
+        let (article, kind) = self.layer.words();
+        match self.statement {
+            Some(_) => format!("with an explicit deny in {article} {kind}"),
+            None => format!("because {self}"),
+        }
+    }
+}
+
 impl fmt::Display for Refusal {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (article, kind) = match self.layer {
-            Layer::Identity => ("an", "identity-based policy"),
-            Layer::Boundary => ("a", "permissions boundary"),
-            Layer::Resource => ("a", "resource-based policy"),
-            Layer::Endpoint => ("a", "VPC endpoint policy"),
-            Layer::Session => ("a", "session policy"),
-            Layer::ServiceControl => ("a", "service control policy"),
-            Layer::ResourceControl => ("a", "resource control policy"),
-        };
+        let (article, kind) = self.layer.words();
         match self.statement {
             Some(_) => write!(out, "{article} {kind} has an explicit deny"),
             None => write!(out, "no {kind} allows the {} action", self.action),

@@ -7,6 +7,7 @@ use std::time::Instant;
 use axum::http::request::Parts;
 use drydock_controller_hooks::host::caller::{Caller, Rights};
 use drydock_controller_hooks::host::invocations::Invocation;
+use drydock_controller_hooks::sts::session_caller;
 use drydock_kit::authorization::Permission;
 use drydock_model::account_settings;
 use drydock_model::error::AwsError;
@@ -104,13 +105,7 @@ impl Gate {
         let task_arn = token.and_then(|token| token.strip_prefix(TASK_TOKEN_PREFIX));
         let task = task_arn.and_then(|arn| task_roles::caller(core, scope.clone(), arn));
         if !self.wants_signatures(core) {
-            // Only STS sees the session. For all other services, a cluster has one account, whose root user makes the request.
-            if let Some((session, transitive_tag_keys)) =
-                token.filter(|_| service == "sts").and_then(drydock_controller_hooks::sts::claimed_session)
-            {
-                return Ok(Caller { transitive_tag_keys, ..Caller::named(scope, session) });
-            }
-            return Ok(task.unwrap_or_else(|| Caller::root(scope)));
+            return Ok(task.unwrap_or_else(|| unproven(core, token, service)));
         }
         if let Some((task, secret)) =
             task.filter(|_| core.is_closed()).zip(task_arn.and_then(|arn| task_roles::secret(core, arn)))
@@ -139,7 +134,7 @@ impl Gate {
             let task_arn = token.and_then(|token| token.strip_prefix(TASK_TOKEN_PREFIX));
             let task = task_arn.and_then(|arn| task_roles::caller(core, scope.clone(), arn));
             if !self.wants_signatures(core) {
-                return Ok(task.unwrap_or_else(|| Caller::root(scope)));
+                return Ok(task.unwrap_or_else(|| unproven(core, token, "s3")));
             }
             if let Some((task, secret)) =
                 task.filter(|_| core.is_closed()).zip(task_arn.and_then(|arn| task_roles::secret(core, arn)))
@@ -217,14 +212,34 @@ impl Gate {
     }
 }
 
+/// The caller on a port that takes any credentials: the session that its token claims, or else the root user.
+fn unproven(core: &Core, token: Option<&str>, service: &str) -> Caller {
+    let session = token.and_then(|token| session_caller(&core.view.now().state, &core.scope, token, service));
+    session.unwrap_or_else(|| Caller::root(core.scope.clone()))
+}
+
+/// ECS keeps account settings for a role, and not for its sessions. The role therefore makes the requests that use them.
+pub(super) fn use_settings_of_role(caller: &mut Caller, request: &Request) {
+    let uses_settings = matches!(
+        request,
+        Request::PutAccountSetting(_)
+            | Request::DeleteAccountSetting(_)
+            | Request::ListAccountSettings(_)
+            | Request::CreateCluster(_)
+    );
+    if uses_settings && let Rights::Session(role) = &caller.rights {
+        caller.principal = role.to_string();
+    }
+}
+
 /// Writes into a request what AWS takes from who asks: a list of account settings is of the caller's where it names nobody.
 /// (Writes carry their caller along.)
 ///
 /// # Errors
-/// `InvalidParameterException`: a user asks for another one's.
+/// `InvalidParameterException`: a user or a session asks for the settings of another principal.
 pub(super) fn as_of(caller: &Caller, mut request: Request) -> Result<Request, AwsError> {
     if let Request::ListAccountSettings(list) = &mut request
-        && caller.is_user()
+        && (caller.is_user() || matches!(caller.rights, Rights::Session(_)))
     {
         let ListAccountSettingsRequest { principal_arn, .. } = list.as_mut();
         let named = principal_arn.get_or_insert_default();
@@ -242,12 +257,12 @@ pub(super) fn as_of(caller: &Caller, mut request: Request) -> Result<Request, Aw
 mod tests {
     #![allow(clippy::unwrap_used, reason = "tests")]
 
-    use drydock_controller_hooks::host::caller::Caller;
+    use drydock_controller_hooks::host::caller::{Caller, Rights};
     use drydock_model::arn::Scope;
     use drydock_model::error::ExceptionName;
     use drydock_requests::Request;
 
-    use super::as_of;
+    use super::{as_of, use_settings_of_role};
 
     #[test]
     fn account_settings_are_the_caller_s() {
@@ -255,11 +270,18 @@ mod tests {
         let ann = "arn:aws:iam::123456789012:user/ann";
         let of = |caller: &Caller, body: &str| {
             let request = Request::from_json("ListAccountSettings", body.as_bytes()).unwrap().unwrap();
-            as_of(caller, request).map(|request| match request {
+            let mut caller = caller.clone();
+            use_settings_of_role(&mut caller, &request);
+            as_of(&caller, request).map(|request| match request {
                 Request::ListAccountSettings(list) => list.principal_arn,
                 _ => unreachable!("the same operation"),
             })
         };
+        let role = "arn:aws:iam::123456789012:role/team/admin";
+        let session =
+            Caller { rights: Rights::Session(role.into()), ..Caller::of_role(scope.clone(), "admin", "visit") };
+        assert_eq!(of(&session, "{}").unwrap().as_deref(), Some(role));
+        assert!(of(&session, r#"{"principalArn":"arn:aws:iam::123456789012:root"}"#).is_err());
         let (root, user) = (Caller::root(scope.clone()), Caller::user(scope, "ann"));
         let other = r#"{"principalArn":"arn:aws:iam::123456789012:user/bob"}"#;
         assert_eq!(of(&root, "{}").unwrap(), None);

@@ -36,8 +36,18 @@ pub struct ExecPlace {
     pub container_arn: String,
     /// The container's name.
     pub container: String,
+    /// The container's `runtimeId`.
+    pub runtime_id: String,
     /// Where it is logged what a command says; `None` where it isn't.
     pub log: Option<SessionLog>,
+}
+
+impl ExecPlace {
+    /// The refusal for a container whose `ExecuteCommandAgent` isn't RUNNING.
+    #[must_use]
+    pub fn not_ready() -> AwsError {
+        AwsError::invalid_parameter(Aws, NOT_READY)
+    }
 }
 
 /// A log group that takes what commands in containers say.
@@ -63,7 +73,7 @@ impl Query<'_> {
         let cluster = self.cluster(cluster)?;
         let row = self.task(cluster, task).map_err(|_| AwsError::invalid_parameter(Origin::missing(&task), NO_TASK))?;
         if row.is_stopped() || !row.launch.enable_execute_command {
-            return Err(AwsError::invalid_parameter(Aws, NOT_READY));
+            return Err(ExecPlace::not_ready());
         }
         self.running_container(cluster, row, container)
     }
@@ -143,8 +153,9 @@ impl Query<'_> {
             }
         };
         let instance = row.instance_key().filter(|_| named.last_status() == ContainerStatus::Running.as_str());
-        let instance = instance.ok_or_else(|| AwsError::invalid_parameter(Aws, NOT_READY))?;
-        if !self.state.instance(instance).is_some_and(|instance| instance.agent_connected) {
+        let instance = instance.ok_or_else(ExecPlace::not_ready)?;
+        // Only Drydock's own agent runs commands.
+        if !self.state.instance(instance).is_some_and(|row| row.agent_connected && !row.is_registered_by_api()) {
             return Err(not_connected());
         }
         Ok(ExecPlace {
@@ -153,6 +164,7 @@ impl Query<'_> {
             task_arn: task.task_arn().to_owned(),
             container_arn: named.container_arn().to_owned(),
             container: named.name().to_owned(),
+            runtime_id: named.runtime_id().to_owned(),
             log: self.session_log(cluster, row, named.name()),
         })
     }

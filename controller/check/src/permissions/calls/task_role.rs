@@ -18,8 +18,8 @@ const CHANNEL_ACTIONS: &str = "ssmmessages:CreateControlChannel ssmmessages:Crea
 const EXEC: Purpose = Purpose::new(
     BrokenFeature,
     "use ECS Exec",
-    "Commands fail with `TargetNotConnectedException`. Without a task role, ECS refuses to start the tasks because \
-     `a valid taskRoleArn is not being used`.",
+    "Commands fail with `the execute command agent isn't running` or `TargetNotConnectedException`. Without a task role, ECS refuses to \
+     start the tasks because `a valid taskRoleArn is not being used`.",
 );
 const EXEC_KEY: Purpose =
     Purpose::new(BrokenFeature, "encrypt the sessions of ECS Exec", "No session of ECS Exec starts.");

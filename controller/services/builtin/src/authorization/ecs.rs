@@ -9,6 +9,7 @@ use super::passed_roles;
 pub(super) const API: Authorization =
     Authorization { complete: add_cluster, passed_roles: passed_roles::of, ..Authorization::new("ecs", ROWS) };
 
+const DEFINITIONS: &[Source] = &[Custom(definitions)];
 const SERVICES: Source = Custom(services);
 const TASKS: Source = Custom(|request| in_cluster(request, "task", "task tasks"));
 const INSTANCES: Source =
@@ -16,10 +17,8 @@ const INSTANCES: Source =
 
 const ROWS: &[Row] = &[
     on("TagResource UntagResource ListTagsForResource", &[Custom(tagged)]),
-    on(
-        "RunTask StartTask RegisterTaskDefinition DeregisterTaskDefinition DeleteTaskDefinitions",
-        &[Custom(definitions)],
-    ),
+    on("RegisterTaskDefinition", &[Custom(new_definition)]).formerly(DEFINITIONS),
+    on("RunTask StartTask DeregisterTaskDefinition DeleteTaskDefinitions", DEFINITIONS),
     on("DescribeTasks StopTask ExecuteCommand *TaskProtection", &[TASKS]),
     on("CreateExpressGatewayService", &[Custom(new_express_service)]),
     on("*Service DescribeServices ListServiceDeployments UpdateServicePrimaryTaskSet", &[SERVICES]),
@@ -142,6 +141,10 @@ fn definitions(request: &ApiRequest<'_>) -> Vec<String> {
         if arn.matches(':').count() == 5 { latest().unwrap_or(arn + ":*") } else { with_plain_number(arn) }
     };
     request.arns("task-definition/", "taskDefinition taskDefinitions family").into_iter().map(with_revision).collect()
+}
+
+fn new_definition(request: &ApiRequest<'_>) -> Vec<String> {
+    request.texts("family").map(|family| request.arn("task-definition/", &format!("{family}:*"))).collect()
 }
 
 fn new_daemon_definition(request: &ApiRequest<'_>) -> Vec<String> {

@@ -11,7 +11,7 @@ const PARAMETERS: &[Source] = &[Custom(parameters)];
 const DOCUMENT: Source = Ids("document/", "Name");
 
 const ROWS: &[Row] = &[
-    on("DescribeParameters ListAssociations ListDocuments", &[]),
+    on("DescribeParameters DescribeSessions ListAssociations ListDocuments", &[]),
     on("*Parameter*", PARAMETERS),
     on("StartSession", &[Custom(task)]),
     on("TerminateSession", &[Names("session/", "SessionId")]),

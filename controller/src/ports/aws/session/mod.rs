@@ -4,6 +4,7 @@
 mod channel;
 mod forwarding;
 mod frames;
+mod listing;
 mod message;
 mod systems_manager;
 pub(crate) mod tickets;
@@ -23,6 +24,7 @@ use base64::engine::general_purpose::STANDARD as BASE64;
 use channel::{Channel, ClientMessage, SessionType, Stamp};
 use drydock_controller_hooks::host::caller::Caller;
 use drydock_controller_hooks::host::errors::ApiError;
+use drydock_model::arn::short_name;
 use drydock_model::error::AwsError;
 use drydock_model::error::Origin::{self, Aws};
 use drydock_model::requests;
@@ -34,6 +36,7 @@ use drydock_state::query::{ExecPlace, Query};
 use futures_sink::Sink as _;
 use futures_util::{Stream as _, StreamExt as _};
 use hyper_util::rt::TokioIo;
+use listing::Listing;
 use serde::Deserialize;
 use tickets::Purpose;
 use tokio::sync::{Notify, mpsc};
@@ -168,7 +171,7 @@ impl Keys {
 impl OpenSession {
     /// Until its end. Errors are for our log: the client has been told what matters to it.
     async fn hold(mut self) -> Result<(), String> {
-        let (Purpose { target, session_type, grant }, termination) = self.target().await?;
+        let (Purpose { target, session_type, grant, .. }, termination) = self.target().await?;
         let core = Arc::clone(&self.core);
         let lost_access = || Err("the caller has lost access".to_owned());
         if !grant.holds(&core).await {
@@ -358,7 +361,8 @@ impl Core {
         let command = command(request.command());
         let command =
             command.ok_or_else(|| AwsError::invalid_parameter(Aws, "The command can't be split into words."))?;
-        let session = self.issue_session(caller, &place, command, SessionType::Terminal)?;
+        let listing = self.listing(caller, &place, systems_manager::EXECUTE_COMMAND);
+        let session = self.issue_session(caller, &place, command, SessionType::Terminal, listing)?;
         Ok(ExecuteCommandResponse {
             cluster_arn: Some(place.cluster_arn),
             container_arn: Some(place.container_arn),
@@ -369,12 +373,29 @@ impl Core {
         })
     }
 
+    fn listing(&self, caller: &Caller, place: &ExecPlace, document: &str) -> Listing {
+        Listing {
+            task_arn: place.task_arn.clone(),
+            target: format!(
+                "ecs:{}_{}_{}",
+                short_name(&place.cluster_arn),
+                short_name(&place.task_arn),
+                place.runtime_id
+            ),
+            owner: caller.principal.clone(),
+            document: document.to_owned(),
+            reason: None,
+            started_at: self.clock.wall_ms(),
+        }
+    }
+
     fn issue_session(
         &self,
         caller: &Caller,
         place: &ExecPlace,
         command: ExecCommand,
         session_type: SessionType,
+        listing: Listing,
     ) -> Result<Session, ApiError> {
         let url = self.aws_url.as_deref();
         let url =
@@ -391,7 +412,7 @@ impl Core {
         let [Ok(id), Ok(token)] = random else {
             return Err(ApiError::Unavailable("the operating system gives no randomness".to_owned()));
         };
-        let purpose = Purpose { target, session_type, grant: Grant::of(self, caller) };
+        let purpose = Purpose { target, session_type, grant: Grant::of(self, caller), listing };
         let session = self.tickets.issue(purpose, url, [id, token], self.clock.wall_ms());
         session.ok_or_else(|| ApiError::Overloaded("too many sessions wait for their clients".to_owned()))
     }

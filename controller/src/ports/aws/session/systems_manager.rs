@@ -1,6 +1,7 @@
-//! StartSession and TerminateSession, for the containers that have ECS Exec.
+//! StartSession, DescribeSessions and TerminateSession, for the containers that have ECS Exec.
 
-use drydock_controller_hooks::host::caller::{Caller, Rights};
+use drydock_access::agents;
+use drydock_controller_hooks::host::caller::Caller;
 use drydock_controller_hooks::host::errors::ApiError;
 use drydock_kit::Origin::{self, Aws, Gap};
 use drydock_kit::authorization::Permission;
@@ -9,25 +10,30 @@ use drydock_model::arn::{partition, short_name};
 use drydock_proto::control::{ExecCommand, ExecConnection};
 use drydock_proto::ecs::DescribeTasksRequest;
 use drydock_proto::ssm::{
-    StartSessionRequest, StartSessionResponse, TerminateSessionRequest, TerminateSessionResponse,
+    DescribeSessionsRequest, DescribeSessionsResponse, StartSessionRequest, StartSessionResponse,
+    TerminateSessionRequest, TerminateSessionResponse,
 };
 use drydock_services::SessionTarget;
 use drydock_state::query::{ExecPlace, Query};
 
 use super::channel::SessionType;
+use super::listing::{self, Listing};
 use crate::core::Core;
 
 const SHELL: &str = "SSM-SessionManagerRunShell";
+pub(super) const EXECUTE_COMMAND: &str = "AmazonECS-ExecuteInteractiveCommand";
 /// AWS's session documents, with their parameters.
 const DOCUMENTS: [(&str, &[&str]); 5] = [
     (SHELL, &[]),
     ("AWS-StartInteractiveCommand", &["command"]),
-    ("AmazonECS-ExecuteInteractiveCommand", &["command"]),
+    (EXECUTE_COMMAND, &["command"]),
     ("AWS-StartPortForwardingSession", &["portNumber", "localPortNumber"]),
     ("AWS-StartPortForwardingSessionToRemoteHost", &["host", "portNumber", "localPortNumber"]),
 ];
 /// Bytes of a parameter. A longer value is refused.
 const PARAMETER_BYTES_MAX: usize = 65_535;
+/// Characters of a session's reason, as on AWS. A longer one is cut.
+const REASON_CHARS_MAX: usize = 256;
 
 impl Core {
     pub(crate) fn start_session(
@@ -40,7 +46,7 @@ impl Core {
         let (command, session_type) = read_document(request)?;
         // A policy can allow port forwarding without allowing commands. Users have no policies.
         if let Some(document) = &request.document_name
-            && matches!(caller.rights, Rights::Task(_) | Rights::Automation(_))
+            && caller.has_policies()
         {
             let Scope { region, account } = &caller.scope;
             let name = short_name(document);
@@ -51,12 +57,30 @@ impl Core {
         let place = locate(state, &caller.scope, target).map_err(|cause| {
             refused(Origin::Machine, "TargetNotConnected", format!("{target:.400} is not connected. {}", cause.message))
         })?;
-        let session = self.issue_session(caller, &place, command, session_type)?;
+        let document = request.document_name.as_deref().map_or(SHELL, short_name);
+        let reason = request.reason.as_ref().map(|reason| format!("{reason:.REASON_CHARS_MAX$}"));
+        let listing = Listing { reason, ..self.listing(caller, &place, document) };
+        let session = self.issue_session(caller, &place, command, session_type, listing)?;
         Ok(StartSessionResponse {
             session_id: session.session_id,
             token_value: session.token_value,
             stream_url: session.stream_url,
         })
+    }
+
+    /// A session ends with its task, even if its client has never come.
+    pub(crate) fn describe_sessions(
+        &self,
+        state: &State,
+        scope: &Scope,
+        request: &DescribeSessionsRequest,
+    ) -> Result<DescribeSessionsResponse, AwsError> {
+        let mut sessions = self.tickets.active(self.clock.wall_ms());
+        sessions.retain(|session| {
+            agents::task_of(state, &session.listing.task_arn)
+                .is_some_and(|task| !task.is_stopped() && state.region_of(task.key.cluster) == scope.region)
+        });
+        listing::describe(sessions, request)
     }
 
     /// AWS's model has no exception for a session that has already ended.

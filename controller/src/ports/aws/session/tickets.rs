@@ -7,9 +7,11 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use ctutils::CtEq as _;
 use drydock_proto::control::ExecTarget;
 use drydock_proto::ecs::Session;
+use drydock_proto::ssm::SessionStatus;
 use tokio::sync::Notify;
 
 use super::channel::SessionType;
+use super::listing::{ActiveSession, Listing};
 use crate::access::grant::Grant;
 use crate::control::execs::session_id;
 use crate::limits::{SESSION_TICKET_MS, SESSION_TICKETS_MAX};
@@ -17,8 +19,8 @@ use crate::limits::{SESSION_TICKET_MS, SESSION_TICKETS_MAX};
 #[derive(Debug, Default)]
 pub(crate) struct Tickets {
     waiting: Mutex<BTreeMap<String, Ticket>>,
-    /// The signals that end the open sessions.
-    open: Mutex<BTreeMap<String, Weak<Notify>>>,
+    /// The open sessions, with the signals that end them.
+    open: Mutex<BTreeMap<String, (Listing, Weak<Notify>)>>,
 }
 
 /// What a session is for.
@@ -27,6 +29,7 @@ pub(super) struct Purpose {
     pub(super) target: ExecTarget,
     pub(super) session_type: SessionType,
     pub(super) grant: Grant,
+    pub(super) listing: Listing,
 }
 
 #[derive(Debug)]
@@ -67,32 +70,62 @@ impl Tickets {
         let ticket = if fits { all.remove(id)? } else { return None };
         let termination = Arc::new(Notify::new());
         let mut open = self.open.lock().unwrap_or_else(PoisonError::into_inner);
-        open.retain(|_, signal| signal.strong_count() > 0);
-        open.insert(id.to_owned(), Arc::downgrade(&termination));
+        open.retain(|_, (_, signal)| signal.strong_count() > 0);
+        open.insert(id.to_owned(), (ticket.purpose.listing.clone(), Arc::downgrade(&termination)));
         Some((ticket.purpose, termination))
     }
 
     /// Ends a session, whether or not its client has come.
     pub(super) fn terminate(&self, id: &str) {
         self.lock().remove(id);
-        let open = self.open.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(signal) = open.get(id).and_then(Weak::upgrade) {
+        let mut open = self.open.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(signal) = open.remove(id).and_then(|(_, signal)| signal.upgrade()) {
             signal.notify_one();
         }
+    }
+
+    /// The sessions that are open, or that still wait for their clients.
+    pub(super) fn active(&self, now_ms: u64) -> Vec<ActiveSession> {
+        let session =
+            |id: &str, status, listing: &Listing| ActiveSession { id: id.to_owned(), status, listing: listing.clone() };
+        let waiting = self.lock();
+        let open = self.open.lock().unwrap_or_else(PoisonError::into_inner);
+        let waiting = waiting.iter().filter(|(_, ticket)| ticket.until_ms > now_ms);
+        let open = open.iter().filter(|(_, (_, signal))| signal.strong_count() > 0);
+        waiting
+            .map(|(id, ticket)| session(id, SessionStatus::Connecting, &ticket.purpose.listing))
+            .chain(open.map(|(id, (listing, _))| session(id, SessionStatus::Connected, listing)))
+            .collect()
     }
 }
 
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
 mod tests {
-    use super::{Grant, Purpose, SESSION_TICKET_MS, SessionType, Tickets};
+    use super::{Grant, Listing, Purpose, SESSION_TICKET_MS, SessionStatus, SessionType, Tickets};
     use drydock_proto::control::ExecTarget;
+
+    fn purpose(target: ExecTarget) -> Purpose {
+        Purpose { target, session_type: SessionType::Terminal, grant: Grant::Open, listing: Listing::default() }
+    }
+
+    #[test]
+    fn a_session_is_active_until_it_expires_or_is_closed() {
+        let tickets = Tickets::default();
+        let statuses = |now_ms| tickets.active(now_ms).iter().map(|session| session.status).collect::<Vec<_>>();
+        let session = tickets.issue(purpose(ExecTarget::default()), "http://h:1", [7, 8], 0).unwrap();
+        assert_eq!(statuses(1), [SessionStatus::Connecting]);
+        assert!(statuses(SESSION_TICKET_MS).is_empty());
+        let open = tickets.take(session.session_id(), session.token_value(), 1);
+        assert_eq!(statuses(SESSION_TICKET_MS), [SessionStatus::Connected]);
+        drop(open);
+        assert!(statuses(1).is_empty());
+    }
 
     #[test]
     fn a_session_is_opened_once_by_who_has_its_token() {
         let tickets = Tickets::default();
         let target = || ExecTarget { task: "t".to_owned(), ..ExecTarget::default() };
-        let purpose = |target| Purpose { target, session_type: SessionType::Terminal, grant: Grant::Open };
         let session = tickets.issue(purpose(target()), "http://h:1/", [7, 8], 0).unwrap();
         let id = session.session_id();
         assert_eq!(session.stream_url(), format!("ws://h:1/v1/data-channel/{id}?role=publish_subscribe"));
