@@ -100,20 +100,6 @@ pub(super) fn new(
     Ok((call, dropped.collect()))
 }
 
-/// The reason in the event of a failed resource.
-pub(super) fn reason(Failure { exception, message, .. }: &Failure) -> String {
-    let code = match exception.as_str() {
-        "" => return message.clone(),
-        name if name.contains("Already") => "AlreadyExists",
-        name if name.contains("NotFound") => "NotFound",
-        code @ ("GeneralServiceException" | "NotStabilized") => code,
-        _ => "InvalidRequest",
-    };
-    let source =
-        if code == exception { String::new() } else { format!(" (Status Code: 400; Error Code: {exception})") };
-    format!("Resource handler returned message: \"{message}{source}\" (HandlerErrorCode: {code})")
-}
-
 impl StackCall {
     /// A call for S3 is stored in the controllers' own region.
     fn scope_of_stack(&self, own: &Scope) -> Scope {

@@ -2,6 +2,7 @@
 //! down in reverse order. This file decides which steps may run and when the stack's status changes; `steps` runs a single step.
 
 pub(crate) mod calls;
+mod failures;
 mod inline;
 pub(crate) mod spelling;
 pub(crate) mod steps;

@@ -11,7 +11,7 @@ use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
 use super::values::Values;
-use super::{Round, calls};
+use super::{Round, calls, failures};
 use crate::drift::{Actual, Attached};
 use crate::proto::state::resource_step::Action;
 use crate::proto::state::{PlannedResource, ResourceStep, StackEvent, StackResource};
@@ -314,7 +314,8 @@ impl Round<'_> {
             return Ok(());
         };
         let message = race.aws_error(|name| self.current(name).map_or(name, |group| &group.physical_id).to_owned());
-        Err(calls::reason(&refused(Aws, exception, message).into()))
+        let failure = refused(Aws, exception, message).into();
+        Err(failures::reason(&self.stack, &planned.logical_id, &planned.r#type, Action::Create, &failure))
     }
 
     pub(super) fn begin_delete(&mut self, key: &str) {
@@ -459,7 +460,13 @@ impl Round<'_> {
                 self.announce(&mut resource, &status, &reason);
                 None
             }
-            Err(Stop::Failed(refusal)) => Some(Err(calls::reason(&refusal))),
+            Err(Stop::Failed(refusal)) => Some(Err(failures::reason(
+                &self.stack,
+                &resource.logical_id,
+                &resource.r#type,
+                step.action(),
+                &refusal,
+            ))),
             Ok(()) => Some(Ok(self.note(&mut resource, &step, &report))),
         };
         if let Some(outcome) = outcome {
