@@ -105,6 +105,19 @@ fn a_task_without_room_is_retried_and_then_becomes_a_dead_letter() {
 }
 
 #[test]
+fn a_dead_letter_is_the_input_of_its_target() {
+    let mut cloud = Cloud::new();
+    let target = json!({
+        "Arn": format!("{QUEUE}-missing"), "InputPath": "$.detail", "DeadLetterConfig": { "Arn": QUEUE },
+    });
+    rule(&mut cloud, "import", orders(), target);
+    send(&mut cloud, json!({ "id": 7 }));
+    cloud.pass(1);
+    let [letter] = cloud.messages().try_into().unwrap();
+    assert_eq!(text(&letter, "/Body"), r#"{"id":7}"#);
+}
+
+#[test]
 fn a_tagged_rule_skips_a_run_while_its_previous_task_is_there() {
     let mut cloud = Cloud::new();
     let tags = json!([{ "Key": "drydock:skip-if-running", "Value": "true" }]);

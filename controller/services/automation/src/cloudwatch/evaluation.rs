@@ -11,6 +11,9 @@ use crate::resource::{Fields, format_time};
 
 /// An alarm looks this many periods further back for datapoints, in place of those that are missing.
 const SPARE_PERIODS: usize = 2;
+/// An alarm with a period of less than a minute looks this much further back instead. AWS doesn't publish its evaluation range, but
+/// one datapoint is known to keep such an alarm in its state for more than a minute.
+const HIGH_RESOLUTION_SPARE_SECONDS: u64 = 180;
 /// A period is evaluated this long after its end.
 const DELAY_MS: Millis = 100;
 /// Datapoints that a reason lists.
@@ -93,7 +96,9 @@ impl Condition {
 
     /// The datapoints that count, newest first.
     pub(crate) fn datapoints(&self, query: &Query<'_>) -> Vec<Datapoint> {
-        let (period, length) = (shortened(query.state, self.period), self.periods + SPARE_PERIODS);
+        let period = shortened(query.state, self.period);
+        let spare_seconds = if self.period < 60 { shortened(query.state, HIGH_RESOLUTION_SPARE_SECONDS) } else { 0 };
+        let length = self.periods + SPARE_PERIODS.max((spare_seconds / period) as usize);
         let grid =
             Grid { start: (self.newest_end(query) / 1_000).saturating_sub(period * length as u64), period, length };
         let evaluate =

@@ -30,6 +30,8 @@ const FAILED: &str = "Drydock Invocation Failed";
 const FORWARDED: &str = "forwarded";
 /// The operation of an invocation that waits for permission to forward its event. No universal target can have this name.
 const FORWARD: &str = "forward";
+/// The exceptions for which a rule's dead letter has the code `NO_PERMISSIONS`. A schedule's has the exception itself.
+const DENIALS: [&str; 3] = ["AccessDenied", "AccessDeniedException", "AuthorizationErrorException"];
 /// The exceptions after which an invocation is retried.
 const TEMPORARY: [&str; 9] = [
     "ExecutionLimitExceeded",
@@ -132,7 +134,7 @@ pub(crate) fn invoke(
     let (policy, dead_letter_arn) = (&target["RetryPolicy"], target["DeadLetterConfig"].text("Arn").to_owned());
     let dead_letter = match &input {
         _ if dead_letter_arn.is_empty() => String::new(),
-        Ok(input) if cause.is_schedule() => input.clone(),
+        Ok(input) if cause.is_schedule() || apply.schema >= SCHEMA_FAIR_STORES => input.clone(),
         _ => render(event.clone()),
     };
     let mut invocation = Invocation {
@@ -375,9 +377,12 @@ impl Invocation {
         self.note_problem(apply, why);
         update_trigger(apply, &self.trigger, |trigger| trigger.failures += 1);
         if let Some(Kind::Queue(queue)) = Kind::of(&self.dead_letter_arn, apply.scope) {
-            let source = if self.trigger.starts_with(RULES) { "RULE_ARN" } else { "SCHEDULE_ARN" };
+            let is_rule = self.trigger.starts_with(RULES);
+            let source = if is_rule { "RULE_ARN" } else { "SCHEDULE_ARN" };
+            let is_denied = is_rule && apply.schema >= SCHEMA_FAIR_STORES && DENIALS.contains(&why.exception.as_str());
+            let code = if is_denied { "NO_PERMISSIONS" } else { why.exception.as_str() };
             let texts = set(json!({
-                source: self.source_arn, "TARGET_ARN": self.target_arn, "ERROR_CODE": why.exception, "ERROR_MESSAGE": why.message,
+                source: self.source_arn, "TARGET_ARN": self.target_arn, "ERROR_CODE": code, "ERROR_MESSAGE": why.message,
                 "EXHAUSTED_RETRY_CONDITION": exhausted, "RETRY_ATTEMPTS": self.retries.to_string(),
             }));
             let given = texts.into_iter().filter(|(_, text)| text != "");
