@@ -21,6 +21,9 @@ impl Misfit {
     pub const MISSING: &'static str = "missing";
 }
 
+/// AWS's JSON writes these floats as texts, because JSON has no such numbers.
+const NOT_FINITE: [&str; 3] = ["NaN", "Infinity", "-Infinity"];
+
 /// How closely a document must follow the model.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Fit {
@@ -65,6 +68,7 @@ impl Model<'_> {
     fn keeps(&self, of: &Type<'_>, value: &mut Value, at: &str, removed: &mut Vec<String>) -> bool {
         match (of, value) {
             (_, Value::Null) => {}
+            (Type::Float, Value::String(text)) if NOT_FINITE.contains(&text.as_str()) => {}
             (Type::Structure(name), Value::Object(fields)) => fields.retain(|field, value| {
                 let member = self.members(name).iter().find(|member| member.name == field);
                 member.is_none_or(|member| self.keeps(&member.of, value, &format!("{at}.{field}"), removed))
@@ -191,6 +195,14 @@ Item Name=s";
     fn held(document: &Value) -> Result<Value, (String, String)> {
         let held = Model::read(TABLE).unwrap().held("Put", document.to_string().as_bytes());
         held.map_err(|misfit| (misfit.path, misfit.text))
+    }
+
+    #[test]
+    fn a_response_may_have_floats_that_are_not_finite() {
+        let model = Model::read("service -\noperation Get - Response\nResponse Values=[member]f").unwrap();
+        let mut response = json!({ "Values": [1.5, "NaN", "many", "-Infinity"] });
+        assert_eq!(model.remove_misfits("Get", &mut response), ["Get.Values"]);
+        assert_eq!(response, json!({ "Values": [1.5, "NaN", "-Infinity"] }));
     }
 
     #[test]
