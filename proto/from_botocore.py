@@ -41,6 +41,8 @@ EXTRA_VALUES = {
 }
 # Enums whose values AWS writes with a small letter first, whatever its model says: EC2's, of VPC endpoints.
 SMALL_VALUES = (("ec2", "State"),)
+# Enums that are texts, because AWS documents any value: the Tagging API passes on the errors of other services.
+TEXT_ENUMS = {"resourcegroupstaggingapi": "ErrorCode"}
 # Shapes and members that AWS documents (rule 2.3) and that an older botocore lacks.
 EXTRA_SHAPES = {
     "ThresholdType": {"type": "string", "enum": ["COUNT", "BOUNDED_PERCENT", "UNBOUNDED_PERCENT"]},
@@ -210,6 +212,8 @@ class Writer:
         self.service = service
         self.out = folder(package)
         self.shapes = model["shapes"]
+        for name in TEXT_ENUMS.get(package, "").split():
+            self.shapes[name] = {"type": "string"}
         self.operations = model["operations"]
         self.numbers = self.read_numbers()
         self.homes = self.find_homes()

@@ -11,7 +11,7 @@ use drydock_requests::entrance::{self, Audience};
 use drydock_services::ALL;
 use drydock_tagging::changes;
 use drydock_tagging::proto::resourcegroupstaggingapi::{
-    ErrorCode, FailureInfo, TagResourcesInput, TagResourcesOutput, UntagResourcesInput, UntagResourcesOutput,
+    FailureInfo, TagResourcesInput, TagResourcesOutput, UntagResourcesInput, UntagResourcesOutput,
 };
 use prost::Message as _;
 
@@ -53,13 +53,13 @@ async fn change_all(
     changes::check(change, arns)?;
     let mut failures = BTreeMap::new();
     for arn in arns {
-        let message = match change_one(host, caller, arn, change).await {
+        let refusal = match change_one(host, caller, arn, change).await {
             Ok(()) => continue,
-            Err(ApiError::Aws(refusal)) => refusal.message,
+            Err(ApiError::Aws(refusal)) => refusal,
             Err(error) => return Err(error),
         };
-        let error_code = Some(ErrorCode::InvalidParameterException.into());
-        failures.insert(arn.clone(), FailureInfo { status_code: Some(400), error_code, error_message: Some(message) });
+        let (error_code, error_message) = (Some(refusal.name.as_str().to_owned()), Some(refusal.message));
+        failures.insert(arn.clone(), FailureInfo { status_code: Some(400), error_code, error_message });
     }
     Ok(failures)
 }
