@@ -48,7 +48,7 @@ pub use limits::Millis;
 pub use manifest::manifest_digest;
 pub use network::{Address, elastic_network_interface, given_address, given_network};
 pub use ports::{DYNAMIC_PORTS, PortRange, fold_ranges};
-pub use report::{millis, timestamp};
+pub use report::{OUT_OF_MEMORY, millis, timestamp};
 pub use spec::{
     ContainerSpec, Containers, Login, Needs, TaskSpec, is_essential, repository, start_timeout_ms, stop_timeout_ms,
 };

@@ -2,7 +2,7 @@
 
 use drydock_model::status::{HealthStatus, StopCode, TaskStatus};
 use drydock_proto::agent::Report;
-use drydock_proto::ecs::{Attachment, HealthStatus as WireHealth};
+use drydock_proto::ecs::{Attachment, HealthStatus as WireHealth, LaunchType};
 use prost::Message as _;
 use prost_types::Timestamp;
 
@@ -13,6 +13,9 @@ use crate::task::{Network, StopCause, Task, Times};
 
 /// The status of an interface that nobody took away, and that is gone from the task.
 const DETACHED: &str = "DETACHED";
+/// The reason of a container that was killed for its use of memory, as runtimes report it and as ECS's agent spells it.
+pub const OUT_OF_MEMORY: &str = "OutOfMemoryError: Container killed due to memory usage";
+const OUT_OF_MEMORY_ON_FARGATE: &str = "OutOfMemoryError: container killed due to memory usage";
 
 /// The last report of a task and how far it got.
 #[derive(Debug, Clone, Default)]
@@ -116,6 +119,9 @@ pub(crate) fn fold(task: &Task) -> Report {
         .collect();
     for container in &mut containers {
         container.network_interfaces.clone_from(&task.provided.interfaces);
+        if container.reason == OUT_OF_MEMORY && task.spec.assigned.launch_type() == LaunchType::Fargate {
+            OUT_OF_MEMORY_ON_FARGATE.clone_into(&mut container.reason);
+        }
     }
     let mut report = Report {
         task_arn: task.arn().to_owned(),

@@ -12,8 +12,8 @@ use serde_json::{Map, Value, json};
 
 use super::marks::{LABEL_CREDENTIALS, LABEL_ENDPOINT, LABEL_EXECUTION};
 use crate::runtime::docker::{
-    LABEL_ADDRESS, LABEL_FOLDER, LABEL_GROUPS, LABEL_HOST_PORTS, LABEL_INSTANCE, LABEL_PORT_RANGES, LABEL_PUBLIC,
-    LABEL_VPC,
+    LABEL_ADDRESS, LABEL_CLUSTER, LABEL_FOLDER, LABEL_GROUPS, LABEL_HOST_PORTS, LABEL_INSTANCE, LABEL_PORT_RANGES,
+    LABEL_PUBLIC, LABEL_VPC,
 };
 
 /// CPU units of one vCPU.
@@ -194,8 +194,11 @@ pub(crate) fn container(version: Version, view: &TaskView, name: &str, seen: &Se
     out.put("Image", definition.map_or_else(|| config.image.clone().unwrap_or_default(), |all| all.image().to_owned()));
     out.put("ImageID", one.image.clone().unwrap_or_default());
     out.list("Ports", definition.map(|definition| ports(version, view, definition, one)).unwrap_or_default());
-    let labels =
-        config.labels.unwrap_or_default().into_iter().filter(|(label, _)| !OWN_LABELS.contains(&label.as_str()));
+    let mut labels = config.labels.unwrap_or_default();
+    if let Some(cluster) = labels.get_mut(LABEL_CLUSTER).filter(|_| fargate) {
+        *cluster = cluster_arn(view.spec.task_arn());
+    }
+    let labels = labels.into_iter().filter(|(label, _)| !OWN_LABELS.contains(&label.as_str()));
     out.some("Labels", Some(labels.map(|(label, value)| (label, value.into())).collect::<Map<_, _>>()));
     out.put("DesiredStatus", desired);
     out.put("KnownStatus", known);

@@ -141,7 +141,7 @@ impl Row {
             (Some(_), None) => ObservedState::Running,
             (Some(_), Some((_, exit))) => {
                 let reason = match exit {
-                    Exit::OutOfMemory => "OutOfMemoryError: Container killed due to memory usage".to_owned(),
+                    Exit::OutOfMemory => crate::OUT_OF_MEMORY.to_owned(),
                     _ => String::new(),
                 };
                 ObservedState::Exited { exit_code: Some(exit.code()), reason }

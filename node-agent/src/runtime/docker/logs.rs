@@ -69,6 +69,8 @@ struct Joiner {
     begun: [Option<(Option<Timestamp>, Vec<u8>)>; 2],
     /// What has come of a terminal's next message.
     terminal: Vec<u8>,
+    /// A terminal puts a carriage return before each line feed. Any other carriage return is part of the line.
+    has_terminal: bool,
 }
 
 impl Joiner {
@@ -77,6 +79,7 @@ impl Joiner {
             LogOutput::StdErr { message } => self.join(true, message),
             LogOutput::StdOut { message } | LogOutput::StdIn { message } => self.join(false, message),
             LogOutput::Console { message } => {
+                self.has_terminal = true;
                 self.terminal.extend_from_slice(message);
                 self.terminal_messages()
             }
@@ -116,7 +119,9 @@ impl Joiner {
         let (time, mut line) = self.begun[usize::from(stderr)].take()?;
         if line.ends_with(b"\n") {
             line.pop();
-            line.truncate(line.iter().rposition(|byte| *byte != b'\r').map_or(0, |last| last + 1));
+            while self.has_terminal && line.ends_with(b"\r") {
+                line.pop();
+            }
         }
         let message = String::from_utf8_lossy(&line).into_owned();
         Some(LogLine { time, stream: if stderr { "stderr" } else { "stdout" }, message })
@@ -168,7 +173,7 @@ mod tests {
         let at = |nanos: u32, text: &str| format!("2026-01-23T17:57:58.{nanos:09}Z {text}");
         check(&[(false, &at(1, "hello  world\n"))], &[("stdout", 1, "hello  world")]);
         check(&[(false, "2026-01-23T17:57:58Z \n")], &[("stdout", 0, "")]);
-        check(&[(true, "no time\r\n")], &[("stderr", 0, "no time")]);
+        check(&[(true, "no time\r\n")], &[("stderr", 0, "no time\r")]);
         // A line in pieces, with one of the other output in between, and a last one without an end.
         let pieces = [at(1, "a long "), at(2, "quick\n"), at(3, "line\n"), at(4, "cut off")];
         check(

@@ -56,11 +56,7 @@ fn observed(state: &ContainerState) -> ObservedState {
         ) => {
             let error = state.error.clone().unwrap_or_default();
             // Also where a child was killed: as ECS's agent, whatever the first process made of it.
-            let reason = if state.oom_killed == Some(true) {
-                "OutOfMemoryError: Container killed due to memory usage".to_owned()
-            } else {
-                error
-            };
+            let reason = if state.oom_killed == Some(true) { drydock_engine::OUT_OF_MEMORY.to_owned() } else { error };
             let exit_code = state.exit_code.and_then(|code| i32::try_from(code).ok());
             ObservedState::Exited { exit_code, reason }
         }
