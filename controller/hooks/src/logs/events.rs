@@ -191,7 +191,9 @@ impl Asking<'_> {
             ingestion_time: number(event.ingestion_time),
             event_id: Some(event.event_id),
         };
-        let events = events.into_iter().map(event).collect();
+        // An agent keeps the events of a deleted stream until its next review.
+        let is_current = |event: &LogEvent| self.state().log_stream(&group.key, &event.stream).is_some();
+        let events = events.into_iter().filter(is_current).map(event).collect();
         Ok(FilterLogEventsResponse { events, searched_log_streams, next_token })
     }
 
