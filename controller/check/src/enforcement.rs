@@ -9,15 +9,17 @@ use std::sync::Arc;
 use drydock_kit::{Millis, Query, Scope, State};
 use drydock_model::managed;
 use drydock_model::status::TaskStatus;
-use drydock_proto::agent::AssignedTask;
+use drydock_proto::agent::{AssignedTask, Target};
 use drydock_proto::ecs::LaunchType;
 use drydock_state::row::{AttachmentRow, TaskLaunch, TaskRow};
-use drydock_state::{ClusterId, DefinitionKey, DocumentKey, Documents, ScopeId};
+use drydock_state::{ClusterId, DefinitionKey, DocumentKey, Documents, RevisionKey, ScopeId};
 
-use crate::{Account, Workload, network, permissions};
+use crate::{Account, Workload, configuration, network, permissions};
 
 /// Starts also depend on rows whose changes aren't followed, such as secrets, so their verdicts expire after this time.
 const START_VERDICT_MS: Millis = 1_000;
+/// The timeout of a health check that can't reach its target. No simulated container responds that quickly.
+const UNREACHABLE_TIMEOUT_S: u32 = 0;
 /// The starts of the kinds of documents that the models read.
 const CONFIGURATION_KINDS: &[&str] = &[
     "dev:facts",
@@ -43,6 +45,8 @@ pub type Denials = BTreeMap<String, String>;
 pub struct Verdicts {
     documents: Documents,
     starts: BTreeMap<StartKey, StartVerdict>,
+    /// The ARNs of target groups. They expire together with the starts.
+    cut_off_groups: BTreeMap<RevisionKey, BTreeSet<String>>,
     starts_since: Millis,
     denials_by_source: BTreeMap<ScopeId, BTreeMap<String, Denials>>,
     closed_listeners: Option<BTreeSet<String>>,
@@ -77,12 +81,13 @@ impl Verdicts {
         self.documents = documents;
         if state.now().abs_diff(self.starts_since) > START_VERDICT_MS {
             self.starts.clear();
+            self.cut_off_groups.clear();
             self.starts_since = state.now();
         }
         true
     }
 
-    /// Adds the restrictions and the start failures to what an agent is told. Drydock's own tasks get neither.
+    /// Adds the restrictions and the failures to what an agent is told. Drydock's own tasks get neither.
     pub fn restrict_tasks(&mut self, state: &State, assignments: &mut [AssignedTask]) {
         if !self.follow(state) {
             return;
@@ -90,13 +95,39 @@ impl Verdicts {
         let mut accounts = BTreeMap::new();
         for assignment in assignments.iter_mut().filter(|assignment| assignment.cluster != managed::CLUSTER) {
             assignment.has_fargate_restrictions = assignment.launch_type() == LaunchType::Fargate;
-            let task = drydock_access::agents::task_of(state, &assignment.task_arn);
-            if let Some(task) = task.filter(|task| task.last_status <= TaskStatus::Pending)
-                && let Some(scope) = state.scope(task.definition.scope)
-            {
-                let account = accounts.entry(task.definition.scope).or_insert_with(|| account_of(state, scope));
-                assignment.start_failure = self.start_failure(account, task).unwrap_or_default();
+            let Some(task) = drydock_access::agents::task_of(state, &assignment.task_arn) else { continue };
+            let Some(scope) = state.scope(task.definition.scope) else { continue };
+            let account = &*accounts.entry(task.definition.scope).or_insert_with(|| account_of(state, scope));
+            // On Docker, the pull and the health checks themselves find out.
+            let host = task.instance_key().and_then(|key| state.instance(key));
+            let is_simulated = host.is_some_and(|host| &*host.info.runtime != "docker");
+            if task.last_status <= TaskStatus::Pending {
+                // This verdict isn't remembered, because a task may follow its image's push immediately.
+                let pull_failure = || {
+                    let workload = is_simulated.then(|| Workload::of_task(account, task))??;
+                    configuration::pull_failure(account, &workload)
+                };
+                assignment.start_failure = self.start_failure(account, task).or_else(pull_failure).unwrap_or_default();
             }
+            if is_simulated && !assignment.targets.is_empty() {
+                self.cut_off_targets(account, task, &mut assignment.targets);
+            }
+        }
+    }
+
+    /// Lets the health checks time out that couldn't reach a service's task on AWS.
+    fn cut_off_targets(&mut self, account: &Account<'_>, task: &TaskRow, targets: &mut [Target]) {
+        let Some(owner) = task.service else { return };
+        let (state, key) = (account.query.state, owner.service.revision(owner.revision));
+        let find = || {
+            let (service, revision) = state.service(owner.service).zip(state.revision(key))?;
+            let workload = Workload::of_revision(account, service, revision)?;
+            Some(network::cut_off_target_groups(account, &workload))
+        };
+        let groups = self.cut_off_groups.entry(key).or_insert_with(|| find().unwrap_or_default());
+        let cut_off = targets.iter_mut().filter(|target| groups.contains(&target.target_group_arn));
+        for check in cut_off.filter_map(|target| target.check.as_mut()) {
+            check.timeout_s = UNREACHABLE_TIMEOUT_S;
         }
     }
 

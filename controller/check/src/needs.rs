@@ -6,7 +6,7 @@ use drydock_model::{awslogs, registry};
 use drydock_proto::ecs::{ContainerDefinition, EfsVolumeConfiguration, LogConfiguration, LogDriver};
 use drydock_storage::blobs;
 
-use crate::{Account, Starter, Workload, is_placeholder};
+use crate::{Account, Workload, is_placeholder};
 
 /// Stands for the container that ECS adds for Service Connect.
 pub const PROXY_CONTAINER: &str = "ecs-service-connect";
@@ -97,15 +97,8 @@ pub fn of<'a>(account: &'a Account<'_>, workload: &'a Workload<'_>) -> Vec<Need<
         let resources = of_container(account, workload, container).into_iter();
         needs.extend(resources.map(|resource| Need { container: container.name(), is_essential, resource }));
     }
-    let revision = match workload.starter {
-        Starter::Service(_, revision) => Some(&revision.document),
-        Starter::Task(task) => {
-            let key = task.service.map(|owner| owner.service.revision(owner.revision));
-            key.and_then(|key| account.query.state.revision(key)).map(|revision| &revision.document)
-        }
-        Starter::Automation | Starter::Daemon => None,
-    };
-    let connect = revision.and_then(|revision| revision.service_connect_configuration.as_ref());
+    let connect =
+        workload.revision(account.query.state).and_then(|row| row.document.service_connect_configuration.as_ref());
     if let Some(log) =
         connect.filter(|connect| connect.enabled()).and_then(|connect| connect.log_configuration.as_ref())
     {

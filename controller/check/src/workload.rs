@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use drydock_kit::Query;
+use drydock_kit::{Query, State};
 use drydock_model::arn::short_name;
 use drydock_model::status::ServiceStatus;
 use drydock_proto::control::FindingResource;
@@ -131,6 +131,18 @@ impl<'a> Workload<'a> {
             has_exec: request.enable_execute_command(),
             ..Self::new(account, Starter::Automation, cluster, definition)
         })
+    }
+
+    /// The revision of the service that starts the tasks, if a service does.
+    pub(crate) fn revision(&self, state: &'a State) -> Option<&'a RevisionRow> {
+        match self.starter {
+            Starter::Service(_, revision) => Some(revision),
+            Starter::Task(task) => {
+                let owner = task.service?;
+                state.revision(owner.service.revision(owner.revision)).map(|row| &**row)
+            }
+            Starter::Automation | Starter::Daemon => None,
+        }
     }
 
     fn new(account: &Account<'a>, starter: Starter<'a>, cluster: &'a ClusterRow, row: &'a DefinitionRow) -> Self {

@@ -108,6 +108,23 @@ fn a_missing_permission_fails_a_task_only_under_the_setting() {
 }
 
 #[test]
+fn a_simulated_task_fails_if_its_own_repository_lacks_its_image() {
+    for (image, like_aws, fails) in [
+        ("${AWS::AccountId}.dkr.ecr.${AWS::Region}.amazonaws.com/empty:1", true, true),
+        ("${AWS::AccountId}.dkr.ecr.${AWS::Region}.amazonaws.com/empty:1", false, false),
+        ("${AWS::AccountId}.dkr.ecr.${AWS::Region}.amazonaws.com/unknown:1", true, false),
+        ("111122223333.dkr.ecr.${AWS::Region}.amazonaws.com/empty:1", true, false),
+    ] {
+        let mut template = stack();
+        let resources = &mut template["Resources"];
+        resources["Empty"] = json!({ "Type": "AWS::ECR::Repository", "Properties": { "RepositoryName": "empty" } });
+        resources["Definition"]["Properties"]["ContainerDefinitions"][0]["Image"] = json!({ "Fn::Sub": image });
+        let failure = Site::new(&template, like_aws).run("Private").unwrap().start_failure;
+        assert_eq!(failure.ends_with(":1: not found"), fails, "{image}: {failure}");
+    }
+}
+
+#[test]
 fn run_task_refuses_a_role_that_trusts_another_service() {
     let template = stack().to_string().replace("ecs-tasks.amazonaws.com", "ecs.amazonaws.com").parse().unwrap();
     assert!(Site::new(&template, true).run("Private").unwrap_err().contains("ECS was unable to assume the role"));

@@ -21,7 +21,7 @@ mod services;
 mod task_requests;
 
 pub use containers::{first_unprivileged_port, privileged_port};
-pub(crate) use references::image_refusal;
+pub(crate) use references::{image_refusal, pull_failure};
 pub(crate) use services::NO_ROOM;
 
 use crate::{Account, Report, Rule, Unreadable};

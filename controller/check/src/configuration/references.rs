@@ -99,6 +99,28 @@ pub(crate) fn image_refusal(account: &Account<'_>, repository: &Repository<'_>) 
     account.read::<IgnoredAny>("ecr:DescribeImages", &request).err()
 }
 
+/// AWS's `stoppedReason` for simulated tasks, if one of the account's own repositories lacks an image that they need.
+pub(crate) fn pull_failure(account: &Account<'_>, workload: &Workload<'_>) -> Option<String> {
+    // `drydock dev` neither builds nor pushes a project's images if containers are simulated.
+    if !local::owners(&account.query.state.local_projects(), workload.definition.family()).is_empty() {
+        return None;
+    }
+    let references = References { account, workload };
+    // A deployment that has resolved a tag keeps its digest, even if the tag is removed later.
+    let is_pinned = |container: &str| {
+        workload.revision(account.query.state).is_some_and(|row| row.image_digests.contains_key(container))
+    };
+    needs::of(account, workload).iter().find_map(|need| {
+        let Needed::Image { name, registry: Registry::Ecr(repository) } = &need.resource else { return None };
+        (!need.is_dispensable() && !is_pinned(need.container) && references.lacks_image(repository)).then(|| {
+            format!(
+                "CannotPullContainerError: pull image manifest has been retried 1 time(s): failed to resolve ref {name}: {name}: \
+                 not found"
+            )
+        })
+    })
+}
+
 impl References<'_, '_> {
     fn scope_in(&self, region: &str) -> Scope {
         Scope { region: region.to_owned(), account: self.account.query.scope.account.clone() }
@@ -245,6 +267,12 @@ impl References<'_, '_> {
         })
     }
 
+    /// Whether the repository exists, but neither has the image nor would fetch it.
+    fn lacks_image(&self, repository: &Repository<'_>) -> bool {
+        image_refusal(self.account, repository).is_some_and(|refusal| refusal.is("ImageNotFoundException"))
+            && !in_use::is_cache(self.account, repository)
+    }
+
     /// Usually a hint, because a pipeline pushes the image after the stack has created its repository.
     fn image(&self, repository: &Repository<'_>) -> Option<Draft> {
         let Repository { name, arn, version, .. } = repository;
@@ -252,10 +280,8 @@ impl References<'_, '_> {
         if !wants_tasks || self.account.is_incomplete(arn, Respect::Configuration) {
             return None;
         }
-        let refusal = image_refusal(self.account, repository)?;
         let is_first = || first_deployment::has_empty_repository(self.account, self.workload, name);
-        let is_missing = refusal.is("ImageNotFoundException") && !in_use::is_cache(self.account, repository);
-        (is_missing && (!self.is_built_locally(name) || is_first())).then(|| {
+        (self.lacks_image(repository) && (!self.is_built_locally(name) || is_first())).then(|| {
             let resource = self.account.resource("AWS::ECR::Repository", arn, name);
             let draft = if is_first() {
                 MISSING_IMAGE

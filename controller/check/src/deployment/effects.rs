@@ -5,7 +5,7 @@ use drydock_proto::control::CheckDeploymentResponse;
 use drydock_proto::ecs::{ContainerDefinition, LaunchType};
 
 use crate::live::{TASK_START_FAILED, explains_failed_start};
-use crate::{Account, Finding, Verdict, Workload, is_failure, network, permissions};
+use crate::{Account, Finding, Verdict, Workload, configuration, is_failure, network, permissions};
 
 /// Distributes the findings about a workload over the lists of a response.
 pub(super) fn classify(
@@ -14,8 +14,11 @@ pub(super) fn classify(
     findings: Vec<Finding>,
 ) -> CheckDeploymentResponse {
     let service = &workload.resource.id;
-    let enforced_reason = enforced_failure(account, workload);
     let has_real_network = runs_on_docker(account, workload);
+    let enforced_reason = enforced_failure(account, workload, has_real_network);
+    let is_cut_off = !has_real_network
+        && account.query.state.settings().like_aws
+        && !network::cut_off_target_groups(account, workload).is_empty();
     let mut response = CheckDeploymentResponse::default();
     for finding in findings {
         let stops_start = match finding.name.as_str() {
@@ -27,7 +30,9 @@ pub(super) fn classify(
         };
         if stops_start {
             response.start_failures.push(finding);
-        } else if has_real_network && blocks_targets(account, workload, &finding) {
+        } else if (has_real_network && blocks_targets(account, workload, &finding))
+            || (is_cut_off && cuts_off_targets(workload, &finding))
+        {
             response.target_failures.push(finding);
         } else {
             response.findings.push(finding);
@@ -44,11 +49,13 @@ pub(super) fn classify(
 }
 
 /// The `stoppedReason` that the leader would give the tasks under the setting `like_aws`.
-fn enforced_failure(account: &Account<'_>, workload: &Workload<'_>) -> Option<String> {
+fn enforced_failure(account: &Account<'_>, workload: &Workload<'_>, pulls_images: bool) -> Option<String> {
     if !account.query.state.settings().like_aws {
         return None;
     }
-    network::start_failure(account, workload).or_else(|| permissions::start_failure(account, workload))
+    network::start_failure(account, workload)
+        .or_else(|| permissions::start_failure(account, workload))
+        .or_else(|| configuration::pull_failure(account, workload).filter(|_| !pulls_images))
 }
 
 fn lacks_essential_log_group(account: &Account<'_>, workload: &Workload<'_>) -> bool {
@@ -76,11 +83,21 @@ fn blocks_targets(account: &Account<'_>, workload: &Workload<'_>, finding: &Find
     match finding.name.as_str() {
         "health-check-port" => is_failure(finding),
         "missing-ingress-rule" | "local-balancer-address" => {
-            let mut links = finding.links.iter();
             finding.verdict() != Verdict::NotChecked
-                && links.any(|link| link.target == workload.resource.id && link.source.contains(":loadbalancer/"))
+                && breaks_balancer_link(workload, finding)
                 && network::drops_balancer_traffic(account, workload)
         }
         _ => false,
     }
+}
+
+/// Whether a finding says why simulated targets time out under the setting `like_aws`.
+fn cuts_off_targets(workload: &Workload<'_>, finding: &Finding) -> bool {
+    matches!(finding.name.as_str(), "missing-ingress-rule" | "different-vpcs")
+        && is_failure(finding)
+        && breaks_balancer_link(workload, finding)
+}
+
+fn breaks_balancer_link(workload: &Workload<'_>, finding: &Finding) -> bool {
+    finding.links.iter().any(|link| link.target == workload.resource.id && link.source.contains(":loadbalancer/"))
 }

@@ -110,6 +110,16 @@ pub fn is_exec_blocked(account: &Account<'_>, workload: &Workload<'_>) -> bool {
         .is_some_and(|requirement| requirement.always_fails(model))
 }
 
+/// The ARNs of the target groups whose health checks are certain not to reach a service's `awsvpc` tasks.
+pub(crate) fn cut_off_target_groups(account: &Account<'_>, workload: &Workload<'_>) -> BTreeSet<String> {
+    let find = || {
+        let model = Model::of(account)?;
+        required::balancers::cut_off_groups(model, &Placement::of(model, workload)?)
+    };
+    // A network that can't be read allows no certain verdict.
+    find().unwrap_or_default()
+}
+
 /// The ARNs of the listeners that no client is able to reach.
 #[must_use]
 pub fn closed_listeners(account: &Account<'_>) -> BTreeSet<String> {

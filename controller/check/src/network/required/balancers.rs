@@ -1,6 +1,6 @@
 //! The connections of clients and VPC links to listeners, and of load balancers to their targets.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use drydock_model::cidr::Cidr;
@@ -251,6 +251,31 @@ fn foreign_group(model: Model<'_, '_>, placement: &Placement<'_>, target: &Targe
     let resource = if is_group_odd { &group_resource } else { &placement.workload.resource };
     let fault = Fault::new(&DIFFERENT_VPCS, resource, "The tasks and their target group are in different VPCs.");
     Some(fault.evidence(evidence).fix("Use the load balancer's VPC for both."))
+}
+
+/// Whether no health check can arrive, because of the tasks' VPC or of their own security groups. Agents hear when those change, but
+/// not when the rest of the path does, so a verdict about the rest could never be taken back.
+fn is_cut_off(model: Model<'_, '_>, placement: &Placement<'_>, target: &Target<'_>) -> Result<bool, Unreadable> {
+    if foreign_group(model, placement, target).is_some_and(|fault| fault.always_blocks()) {
+        return Ok(true);
+    }
+    let requirements = requirements(model, placement, target)?;
+    let checks = requirements.iter().filter(|requirement| requirement.consequence == NeverSteady);
+    let outcomes: Vec<Vec<Fault>> = checks.flat_map(|check| check.outcomes(model)).collect();
+    let is_dropped = |fault: &Fault| fault.is(&MISSING_INGRESS) && fault.always_blocks();
+    Ok(!outcomes.is_empty() && outcomes.iter().all(|faults| faults.iter().any(is_dropped)))
+}
+
+/// The ARNs of the target groups whose health checks reach none of the tasks' ports.
+pub(crate) fn cut_off_groups(model: Model<'_, '_>, placement: &Placement<'_>) -> Result<BTreeSet<String>, Unreadable> {
+    let mut verdicts = BTreeMap::new();
+    if placement.tasks.is_some() {
+        for target in targets(model, placement)? {
+            let verdict = verdicts.entry(target.group.target_group_arn().to_owned()).or_insert(true);
+            *verdict &= is_cut_off(model, placement, &target)?;
+        }
+    }
+    Ok(verdicts.into_iter().filter_map(|(arn, verdict)| verdict.then_some(arn)).collect())
 }
 
 fn examine_target(
