@@ -1,9 +1,12 @@
 //! A dynoxide database in memory. This is the only file that knows that library.
 
+use std::collections::BTreeMap;
+
 use drydock_kit::Origin::{self, Aws};
 use drydock_kit::{AwsError, ExceptionName, refused};
 use drydock_storage::dynamodb::definition::{Index, KeyElement, Layout};
 use dynoxide::storage::{CreateTableMetadata, Storage, compute_hash_prefix};
+use dynoxide::types::ItemCollectionMetrics;
 use dynoxide::{AttributeValue, DynoxideError, ImportOptions, Item, actions};
 use futures_util::FutureExt as _;
 use serde::Serialize;
@@ -249,6 +252,60 @@ impl Database {
         self.with_whole_items(&table, index.as_deref(), || render(&finish(actions::scan::execute(&self.0, request))?))
     }
 
+    /// Only in this operation does the library add the key to a projection. Its GetItem therefore projects those items again.
+    fn transact_get(&self, request: actions::transact_get_items::TransactGetItemsRequest) -> Result<String> {
+        let as_single_read = |get: &actions::transact_get_items::TransactGet| {
+            get.projection_expression.is_some().then(|| actions::get_item::GetItemRequest {
+                table_name: get.table_name.clone(),
+                key: get.key.clone(),
+                projection_expression: get.projection_expression.clone(),
+                expression_attribute_names: get.expression_attribute_names.clone(),
+                ..Default::default()
+            })
+        };
+        let reads: Vec<_> = request.transact_items.iter().map(|item| as_single_read(&item.get)).collect();
+        let mut response = finish(actions::transact_get_items::execute(&self.0, request))?;
+        for (found, read) in response.responses.iter_mut().zip(reads) {
+            if let Some(read) = read.filter(|_| found.item.is_some()) {
+                found.item = finish(actions::get_item::execute(&self.0, read))?.item;
+            }
+        }
+        render(&response)
+    }
+
+    /// Only in this operation does the library ignore `ReturnItemCollectionMetrics`.
+    fn transact_write(&self, request: actions::transact_write_items::TransactWriteItemsRequest) -> Result<String> {
+        let wants_collections = request.return_item_collection_metrics.as_deref() == Some("SIZE");
+        let mut collections = BTreeMap::<String, Vec<ItemCollectionMetrics>>::new();
+        for action in request.transact_items.iter().filter(|_| wants_collections) {
+            let put = action.put.iter().map(|put| (&put.table_name, &put.item));
+            let update = action.update.iter().map(|update| (&update.table_name, &update.key));
+            let delete = action.delete.iter().map(|delete| (&delete.table_name, &delete.key));
+            for (table, item) in put.chain(update).chain(delete) {
+                let Some(collection) = self.collection_of(table, item)? else { continue };
+                let known = collections.entry(table.clone()).or_default();
+                if known.iter().all(|known| known.item_collection_key != collection.item_collection_key) {
+                    known.push(collection);
+                }
+            }
+        }
+        let mut response = finish(actions::transact_write_items::execute(&self.0, request))?;
+        response.item_collection_metrics = (!collections.is_empty()).then(|| collections.into_iter().collect());
+        render(&response)
+    }
+
+    /// Only a table with a local index has item collections. The size is in whole gigabytes, and all tables together hold less than one.
+    fn collection_of(&self, table: &str, item: &Item) -> Result<Option<ItemCollectionMetrics>> {
+        let metadata = self.0.get_table_metadata(table)?.filter(|metadata| metadata.lsi_definitions.is_some());
+        let Some(metadata) = metadata else { return Ok(None) };
+        let key_schema: Vec<KeyElement> = parse(&metadata.key_schema)?;
+        let names =
+            key_schema.into_iter().filter(|element| element.key_type == "HASH").map(|element| element.attribute_name);
+        let item_collection_key =
+            names.filter_map(|name| item.get(&name).cloned().map(|value| (name, value))).collect();
+        Ok(Some(ItemCollectionMetrics { item_collection_key, size_estimate_range_gb: vec![0.0, 1.0] }))
+    }
+
     fn is_partial_local_index(&self, table: &str, name: &str) -> Result<bool> {
         let definitions = self.0.get_table_metadata(table)?.and_then(|metadata| metadata.lsi_definitions);
         let Some(definitions) = definitions else { return Ok(false) };
@@ -292,8 +349,8 @@ impl Database {
             "Scan" => self.scan(parse(body)?),
             "BatchGetItem" => render(&finish(actions::batch_get_item::execute(storage, parse(body)?))?),
             "BatchWriteItem" => render(&finish(actions::batch_write_item::execute(storage, parse(body)?))?),
-            "TransactGetItems" => render(&finish(actions::transact_get_items::execute(storage, parse(body)?))?),
-            "TransactWriteItems" => render(&finish(actions::transact_write_items::execute(storage, parse(body)?))?),
+            "TransactGetItems" => self.transact_get(parse(body)?),
+            "TransactWriteItems" => self.transact_write(parse(body)?),
             "ExecuteStatement" => render(&finish(actions::execute_statement::execute(storage, parse(body)?))?),
             "BatchExecuteStatement" => {
                 render(&finish(actions::batch_execute_statement::execute(storage, parse(body)?))?)
@@ -310,8 +367,8 @@ mod tests {
 
     use super::{Database, Layout};
 
-    #[test]
-    fn a_local_index_fetches_requested_attributes_from_its_table() {
+    /// A database with one item, in a table that has a local index.
+    fn orders() -> (Database, Value) {
         let key = |sort: &str| json!([{ "AttributeName": "shop", "KeyType": "HASH" }, { "AttributeName": sort, "KeyType": "RANGE" }]);
         let attributes = ["shop", "id", "due"].map(|name| json!({ "AttributeName": name, "AttributeType": "S" }));
         let index =
@@ -323,6 +380,62 @@ mod tests {
         let database = Database::new().unwrap();
         database.create_table("orders", &layout).unwrap();
         database.load("orders", &layout, &[item.to_string()]).unwrap();
+        (database, item)
+    }
+
+    #[test]
+    fn a_transaction_reports_its_item_collections_as_a_batch_does() {
+        let (database, item) = orders();
+        let key = json!({ "shop": { "S": "a" }, "id": { "S": "other" } });
+        let collections = |operation: &str, mut request: Value| {
+            request["ReturnItemCollectionMetrics"] = json!("SIZE");
+            let mut response: Value = database.execute(operation, &request.to_string()).unwrap().parse().unwrap();
+            response["ItemCollectionMetrics"].take()
+        };
+        let batch = json!([{ "PutRequest": { "Item": item } }, { "DeleteRequest": { "Key": key } }]);
+        let expected = collections("BatchWriteItem", json!({ "RequestItems": { "orders": batch } }));
+        assert_eq!(expected["orders"][0]["ItemCollectionKey"], json!({ "shop": { "S": "a" } }));
+        let actions = json!([{ "Put": { "TableName": "orders", "Item": item } }, { "Delete": { "TableName": "orders", "Key": key } }]);
+        assert_eq!(collections("TransactWriteItems", json!({ "TransactItems": actions })), expected);
+    }
+
+    #[test]
+    fn every_read_returns_only_its_projection() {
+        let (database, _) = orders();
+        let key = json!({ "shop": { "S": "a" }, "id": { "S": "b" } });
+        for (paths, expected) in [
+            ("#p", json!({ "price": { "N": "5" } })),
+            ("#p, id, absent", json!({ "price": { "N": "5" }, "id": { "S": "b" } })),
+        ] {
+            let with = |mut fields: Value| {
+                fields["ProjectionExpression"] = json!(paths);
+                fields["ExpressionAttributeNames"] = json!({ "#p": "price" });
+                fields
+            };
+            let get = with(json!({ "TableName": "orders", "Key": key }));
+            let query = json!({
+                "TableName": "orders", "KeyConditionExpression": "shop = :shop", "ExpressionAttributeValues": { ":shop": { "S": "a" } },
+            });
+            for (operation, request, pointer) in [
+                ("GetItem", get.clone(), "/Item"),
+                ("TransactGetItems", json!({ "TransactItems": [{ "Get": get }] }), "/Responses/0/Item"),
+                (
+                    "BatchGetItem",
+                    json!({ "RequestItems": { "orders": with(json!({ "Keys": [key] })) } }),
+                    "/Responses/orders/0",
+                ),
+                ("Query", with(query), "/Items/0"),
+                ("Scan", with(json!({ "TableName": "orders" })), "/Items/0"),
+            ] {
+                let response: Value = database.execute(operation, &request.to_string()).unwrap().parse().unwrap();
+                assert_eq!(response.pointer(pointer), Some(&expected), "{operation} {paths}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_local_index_fetches_requested_attributes_from_its_table() {
+        let (database, item) = orders();
         let read = |operation: &str, mut request: Value| {
             request["TableName"] = json!("orders");
             request["IndexName"] = json!("by-due");
