@@ -37,6 +37,25 @@ fn a_message_returns_after_its_timeout_and_only_its_newest_handle_deletes_it() {
 }
 
 #[test]
+fn a_receipt_handle_is_base64_and_one_from_before_an_upgrade_still_works() {
+    let world = &mut world().at_schema(drydock_kit::SCHEMA_KEPT_DATA);
+    create(world, "q", json!({}));
+    send(world, "q", "old new");
+    let old = receive(world, "q", 1).remove(0);
+    assert!(old["ReceiptHandle"].as_str().unwrap().contains('-'));
+
+    world.schema = drydock_kit::SCHEMA_FAIR_STORES;
+    let new = receive(world, "q", 1).remove(0);
+    let handle = new["ReceiptHandle"].as_str().unwrap();
+    assert!(handle.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"+/=".contains(&byte)), "{handle}");
+    for message in [old, new] {
+        hide(world, "q", &message, 5).unwrap();
+        delete(world, "q", &message).unwrap();
+    }
+    assert_eq!(counts(world, "q"), [0; 3]);
+}
+
+#[test]
 fn a_delay_is_known_in_advance_and_outlasts_setting_the_clock() {
     let world = &mut world();
     create(world, "q", json!({ "DelaySeconds": "10" }));

@@ -21,7 +21,7 @@ use crate::journal::{Journal, commit, resolve};
 use crate::proto::state::{WorkflowCall, WorkflowExecution, WorkflowResult};
 use crate::resource::{Action, Resource, Wait};
 use crate::table::{ACTIVITY, MACHINE, TABLE};
-use crate::{Failure, VALUE_BYTES_MAX, budget, executions, last_part};
+use crate::{Failure, VALUE_BYTES_MAX, budget, executions, last_part, task_tokens};
 
 const TASK_FAILED: &str = "States.TaskFailed";
 /// The reason with which a state stops the work that it no longer waits for.
@@ -367,8 +367,7 @@ pub(crate) fn execution_ended(apply: &mut Apply<'_>, scope: &Scope, own: &Workfl
 fn with_token(apply: &Apply<'_>, given: &Members) -> Result<(String, WorkflowCall), AwsError> {
     let (token, invalid) =
         (rows::text(given, "taskToken"), || refused(Aws, "InvalidToken", "Invalid Token: 'Invalid token'"));
-    let [id, number, _] = token.splitn(3, '.').collect::<Vec<_>>()[..] else { return Err(invalid()) };
-    let name = format!("{id}/{number}");
+    let name = task_tokens::call_name(apply.schema, token).ok_or_else(invalid)?;
     match apply.state.document::<WorkflowCall>(apply.scope, &name) {
         Some(call) if call.token == token => Ok((name, call)),
         Some(_) => Err(invalid()),

@@ -24,6 +24,7 @@ mod results;
 mod sdk;
 pub mod stored;
 mod table;
+mod task_tokens;
 pub mod traces;
 mod validation;
 mod versions;

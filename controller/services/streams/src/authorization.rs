@@ -3,6 +3,8 @@
 use drydock_kit::authorization::Source::{self, Custom, Names};
 use drydock_kit::authorization::{ApiRequest, Authorization, Row, on};
 
+use crate::tokens;
+
 pub(crate) const APIS: &[Authorization] = &[Authorization::new("kinesis", ROWS)];
 
 const NAMED: Source = Names("stream/", "StreamName StreamARN ConsumerARN ResourceARN");
@@ -15,10 +17,9 @@ const ROWS: &[Row] = &[
     on("*", &[NAMED]),
 ];
 
-/// These tokens start with the name of their stream.
 fn stream_of_token(request: &ApiRequest<'_>, field: &str) -> Vec<String> {
-    let names = request.texts(field).filter_map(|token| token.trim_matches('"').split('/').next());
-    names.map(|name| request.arn("stream/", name)).collect()
+    let texts = request.texts(field).map(tokens::decode);
+    texts.filter_map(|text| Some(request.arn("stream/", text.split('/').next()?))).collect()
 }
 
 /// A consumer's ARN ends with the time of its registration, which a request by name doesn't have.

@@ -14,6 +14,7 @@ mod settings;
 mod stored;
 mod streams;
 mod table;
+mod tokens;
 
 /// The types that are generated from this crate's .proto files.
 pub mod proto {

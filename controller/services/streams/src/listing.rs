@@ -12,7 +12,7 @@ use serde_json::{Number, Value, json};
 use crate::fields::{self, number_before, page_size};
 use crate::proto::state::KinesisStream;
 use crate::resharding::{OPEN_SHARDS_MAX, count_open_shards};
-use crate::{invalid, streams};
+use crate::{invalid, streams, tokens};
 
 /// Items in one response.
 const STREAMS_MAX: usize = 100;
@@ -72,7 +72,7 @@ struct Filter {
 }
 
 /// The shards after an id that were open at some time of a period. A token has all of this, because the request for the next page has
-/// nothing else. Like an iterator, it starts with the stream's name.
+/// nothing else.
 struct Selection {
     stream: KinesisStream,
     after: String,
@@ -105,14 +105,15 @@ impl Selection {
     }
 
     fn resume(records: &Records<'_>, token: &str) -> Option<Self> {
-        let parts: Vec<&str> = token.splitn(4, '/').collect();
+        let text = tokens::decode(token);
+        let parts: Vec<&str> = text.splitn(4, '/').collect();
         let [name, after, from, until] = parts[..] else { return None };
         let stream = records.state.document(records.scope, name)?;
         Some(Self { stream, after: after.to_owned(), from: from.parse().ok()?, until: until.parse().ok()? })
     }
 
-    fn token_after(&self, shard: &Shard) -> String {
-        format!("{}/{}/{}/{}", self.stream.name, shard.id(), self.from, self.until)
+    fn token_after(&self, records: &Records<'_>, shard: &Shard) -> String {
+        tokens::encode(records.state, format!("{}/{}/{}/{}", self.stream.name, shard.id(), self.from, self.until))
     }
 
     fn contains(&self, shard: &Shard) -> bool {
@@ -132,7 +133,7 @@ pub(crate) fn list_shards(records: &Records<'_>, request: &Members) -> Answered 
     };
     let mut shards = shards::list(records.state, records.scope, &selection.stream.arn);
     shards.retain(|shard| selection.contains(shard));
-    let token = (shards.len() > size).then(|| selection.token_after(&shards[size - 1]));
+    let token = (shards.len() > size).then(|| selection.token_after(records, &shards[size - 1]));
     let shown: Vec<Value> = shards.iter().take(size).map(shown_shard).collect();
     Ok(set(json!({ "Shards": shown, "NextToken": token })))
 }

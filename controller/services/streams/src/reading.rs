@@ -6,13 +6,13 @@ use drydock_kit::Origin::Aws;
 use drydock_kit::shards::{self, Shard};
 use drydock_kit::table::rows::set;
 use drydock_kit::table::{Answered, Members, Records, typed};
-use drydock_kit::{AwsError, Millis, refused, time_text};
+use drydock_kit::{AwsError, Millis, State, refused, time_text};
 use serde::Deserialize;
 use serde_json::{Number, Value, json};
 
 use crate::fields::{self, number_before, seconds, stop_dry_run};
 use crate::proto::state::KinesisStream;
-use crate::{consumers, invalid, not_found, streams};
+use crate::{consumers, invalid, not_found, streams, tokens};
 
 /// An iterator expires after this time.
 const ITERATOR_LIFE_MS: Millis = 300_000;
@@ -21,7 +21,7 @@ const RECORDS_MAX: usize = 10_000;
 /// Bytes of the records in one response, unless its only record is larger.
 const RESPONSE_BYTES_MAX: usize = 8 * 1_024 * 1_024;
 
-/// A shard iterator. Its text starts with the stream's name and a slash, by which GetRecords is authorized.
+/// A shard iterator.
 struct Cursor {
     stream: String,
     shard: u32,
@@ -30,13 +30,13 @@ struct Cursor {
 }
 
 impl Cursor {
-    fn text(&self) -> String {
-        format!("{}/{}/{}/{}", self.stream, self.shard, self.position, self.issued_at)
+    fn token(&self, state: &State) -> String {
+        tokens::encode(state, format!("{}/{}/{}/{}", self.stream, self.shard, self.position, self.issued_at))
     }
 
-    /// AWS ignores the quotes that a script has copied from JSON.
-    fn parse(text: &str) -> Option<Self> {
-        let parts: Vec<&str> = text.trim_matches('"').splitn(4, '/').collect();
+    fn parse(token: &str) -> Option<Self> {
+        let text = tokens::decode(token);
+        let parts: Vec<&str> = text.splitn(4, '/').collect();
         let [stream, shard, position, issued_at] = parts[..] else { return None };
         Some(Self {
             stream: stream.to_owned(),
@@ -102,7 +102,7 @@ pub(crate) fn get_iterator(records: &Records<'_>, request: &Members) -> Answered
     let position = typed::<Start>(request)?.position(records, &stream, &shard)?;
     stop_dry_run(request)?;
     let cursor = Cursor { stream: stream.name, shard: shard.number, position, issued_at: records.now };
-    Ok(set(json!({ "ShardIterator": cursor.text() })))
+    Ok(set(json!({ "ShardIterator": cursor.token(records.state) })))
 }
 
 /// Returns the fields that both ways of reading share, and the next position. A closed shard has no position after its last record.
@@ -179,7 +179,8 @@ pub(crate) fn get_records(records: &Records<'_>, request: &Members) -> Answered 
     let (mut response, next) = read(records, &stream, &shard, cursor.position, limit);
     // As on AWS, each response has a different iterator.
     let issued_at = records.now.max(cursor.issued_at.saturating_add(1));
-    response["NextShardIterator"] = next.map(|position| Cursor { position, issued_at, ..cursor }.text()).into();
+    response["NextShardIterator"] =
+        next.map(|position| Cursor { position, issued_at, ..cursor }.token(records.state)).into();
     Ok(set(response))
 }
 

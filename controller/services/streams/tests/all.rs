@@ -87,6 +87,18 @@ fn a_key_goes_to_the_shard_of_its_md5() {
 }
 
 #[test]
+fn an_iterator_is_base64_and_the_plain_form_of_the_releases_still_works() {
+    use base64::Engine as _;
+    let world = &mut world(1);
+    let request = iterator(world, "LATEST", json!({}));
+    let bytes = base64::engine::general_purpose::STANDARD.decode(request["ShardIterator"].as_str().unwrap()).unwrap();
+    let plain = std::str::from_utf8(&bytes[3..]).unwrap();
+    assert!(plain.starts_with("clicks/0/"), "{plain}");
+    let response = call(world, "GetRecords", json!({ "ShardIterator": plain }));
+    assert_eq!(response, call(world, "GetRecords", request));
+}
+
+#[test]
 fn an_iterator_expires_and_is_bound_to_its_stream() {
     let world = &mut world(1);
     let request = iterator(world, "LATEST", json!({}));

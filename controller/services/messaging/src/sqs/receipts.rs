@@ -1,9 +1,11 @@
 //! Receipt handles, and the operations that take one: deleting a message and changing its visibility.
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use drydock_kit::Origin::Aws;
 use drydock_kit::table::rows::text;
 use drydock_kit::table::{Answered, Members};
-use drydock_kit::{Apply, AwsError, SCHEMA_KEPT_DATA, refused};
+use drydock_kit::{Apply, AwsError, SCHEMA_FAIR_STORES, SCHEMA_KEPT_DATA, refused};
 
 use super::attributes::VISIBILITY;
 use super::store::Queue;
@@ -12,17 +14,31 @@ use crate::proto::state::QueuedMessage;
 use crate::{batch, payload};
 
 const HANDLE: &str = "ReceiptHandle";
+/// The start of AWS's handles, which is three whole bytes in Base64.
+const HANDLE_START: &str = "AQEB";
 
-/// The handle for one receive of a message. Its checksum also covers the queue's ARN.
-pub(super) fn handle(queue: &Queue<'_>, name: &str, receive_count: u64) -> String {
+/// The handle for one receive of a message. As on AWS, it is Base64, because libraries join it to other texts with hyphens.
+pub(super) fn handle(schema: u32, queue: &Queue<'_>, name: &str, receive_count: u64) -> String {
+    let receipt = receipt(queue, name, receive_count);
+    if schema >= SCHEMA_FAIR_STORES { format!("{HANDLE_START}{}", STANDARD.encode(receipt)) } else { receipt }
+}
+
+/// The text inside a handle, which is the whole handle before [`SCHEMA_FAIR_STORES`]. Its checksum also covers the queue's ARN.
+fn receipt(queue: &Queue<'_>, name: &str, receive_count: u64) -> String {
     format!("{name}-{receive_count}-{:.16}", payload::md5(format!("{} {name} {receive_count}", queue.arn())))
+}
+
+fn decode(handle: &str) -> Option<String> {
+    String::from_utf8(STANDARD.decode(handle.strip_prefix(HANDLE_START)?).ok()?).ok()
 }
 
 /// The message of a request's handle, unless the message is gone, and whether the handle is from the latest receive.
 fn find(apply: &Apply<'_>, queue: &Queue<'_>, given: &Members) -> Result<Option<(QueuedMessage, bool)>, AwsError> {
-    let mut parts = text(given, HANDLE).split('-');
+    let decoded = decode(text(given, HANDLE)).filter(|_| apply.schema >= SCHEMA_FAIR_STORES);
+    let claimed = decoded.as_deref().unwrap_or_else(|| text(given, HANDLE));
+    let mut parts = claimed.split('-');
     let parsed = parts.next().zip(parts.next().and_then(|count| count.parse().ok()));
-    let parsed = parsed.filter(|(name, count)| handle(queue, name, *count) == text(given, HANDLE));
+    let parsed = parsed.filter(|(name, count)| receipt(queue, name, *count) == claimed);
     let (name, count) = parsed.ok_or_else(|| {
         let message = if apply.schema >= SCHEMA_KEPT_DATA {
             format!("The input receipt handle \"{:.256}\" is not a valid receipt handle.", text(given, HANDLE))

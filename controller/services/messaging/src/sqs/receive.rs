@@ -206,7 +206,7 @@ fn render(state: &State, queue: &Queue<'_>, message: &QueuedMessage, given: &Mem
     system.retain(|name, _| asked.contains(&"All") || asked.contains(&name.as_str()));
     Value::Object(set(json!({
         "MessageId": message.id,
-        "ReceiptHandle": receipts::handle(queue, &message.name(), message.receive_count),
+        "ReceiptHandle": receipts::handle(state.schema(), queue, &message.name(), message.receive_count),
         "MD5OfBody": payload::md5(&payload.body),
         "Body": payload.body,
         "Attributes": (!system.is_empty()).then_some(system),

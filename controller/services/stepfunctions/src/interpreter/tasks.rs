@@ -8,7 +8,7 @@ use crate::paths::Environment;
 use crate::proto::state::{WorkflowCall, WorkflowResult};
 use crate::resource::{Action, Resource, Wait};
 use crate::results::Exchange;
-use crate::{Failure, Origin, TIMEOUT, calls, digest, is_upgraded, traces};
+use crate::{Failure, Origin, TIMEOUT, calls, is_upgraded, task_tokens, traces};
 
 impl<'a> Run<'a> {
     fn resource(&self, frame: &Frame) -> Result<Resource<'a>, Failure> {
@@ -21,7 +21,7 @@ impl<'a> Run<'a> {
         let resource = self.resource(frame)?;
         let number = self.number();
         let execution = &self.journal.own;
-        let token = format!("{}.{number}.{}", execution.id, digest(&format!("{} {number}", execution.secret)));
+        let token = task_tokens::new(self.journal.state, execution, number);
         // A token can also end the wait of a `.sync` state early.
         if resource.wait != Wait::Response {
             environment.provide("Task", json!({ "Token": token }));
