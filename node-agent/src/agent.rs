@@ -365,7 +365,7 @@ impl<R: ContainerRuntime> Agent<R> {
             }
             SessionEvent::Opened { to, held, welcome, address } => {
                 let pulse = Pulse::new(&welcome, self.clock.now());
-                self.awslogs.session(&address);
+                self.awslogs.session(&address, &welcome.container_instance_arn);
                 self.runtime.session(&address, &welcome);
                 self.session = Some(Session { to, _held: held, address, pulse });
                 self.open(&welcome).await

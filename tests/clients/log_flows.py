@@ -56,9 +56,9 @@ def put(*messages: str) -> None:
     logs.put_log_events(logGroupName="shop", logStreamName="web", logEvents=events)
 
 
-def error_sum() -> float:
+def metric_sum(name: str) -> float:
     times = {"StartTime": time.time() - 300, "EndTime": time.time() + 300, "Period": 60}
-    response = cloudwatch.get_metric_statistics(Namespace="Shop", MetricName="Errors", Statistics=["Sum"], **times)
+    response = cloudwatch.get_metric_statistics(Namespace="Shop", MetricName=name, Statistics=["Sum"], **times)
     return float(sum(point["Sum"] for point in response["Datapoints"]))
 
 
@@ -84,7 +84,16 @@ def lines_reach_a_metric_and_a_bucket_through_kinesis() -> None:
     logs.put_metric_filter(metricTransformations=[metric], **errors)
     put("ERROR one", "fine", "ERROR two")
     wait_for(lambda: gzip.decompress(stored("lines/")), b"ERROR one\nERROR two\n")
-    wait_for(error_sum, 2)
+    wait_for(lambda: metric_sum("Errors"), 2)
+
+
+def embedded_metrics_need_neither_a_filter_nor_a_header() -> None:
+    directive = {"Namespace": "Shop", "Dimensions": [[]], "Metrics": [{"Name": "Orders", "Unit": "Count"}]}
+    metadata = {"Timestamp": int(time.time() * 1_000), "CloudWatchMetrics": [directive]}
+    summary = {"Count": 2, "Sum": 5, "Min": 1, "Max": 4}
+    for total, value in [(5, [2, 3]), (10, summary), (16, {"Values": [2], "Counts": [3]})]:
+        put("plain", *(json.dumps({"_aws": metadata, "Orders": orders}) for orders in ["flawed", value]))
+        wait_for(lambda: metric_sum("Orders"), total)
 
 
 def the_largest_record_arrives_and_a_larger_record_is_refused() -> None:
@@ -119,3 +128,4 @@ s3.create_bucket(Bucket="archive")
 lines_reach_a_metric_and_a_bucket_through_kinesis()
 the_largest_record_arrives_and_a_larger_record_is_refused()
 documents_are_retried_and_failures_reach_the_bucket()
+embedded_metrics_need_neither_a_filter_nor_a_header()

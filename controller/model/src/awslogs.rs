@@ -7,6 +7,10 @@ use crate::arn::partition;
 
 /// The name under which the proxy of Service Connect appears in logs.
 pub const SERVICE_CONNECT_CONTAINER: &str = "ecs-service-connect";
+/// Every record in the embedded metric format has this text. It is also the filter pattern for such events.
+pub const EMBEDDED_METRICS_MARK: &str = "CloudWatchMetrics";
+/// The reader of those events, by the name under which agents store its positions. It can never change.
+pub const EMBEDDED_METRICS_READER: &str = "embedded metrics";
 
 /// The options of `awslogs` that say where.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

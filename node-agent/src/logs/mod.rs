@@ -2,6 +2,7 @@
 //! agent's disk, and the controllers ask for them. They know which streams there are; the events never leave the agent but
 //! for an answer.
 
+mod announce;
 mod answer;
 mod collect;
 mod fold;
@@ -23,7 +24,7 @@ use std::time::Duration;
 
 use drydock_engine::{ContainerSpec, Engine, Input, Observation, ObservedState, Outcome, RuntimeError};
 use drydock_proto::agent::LogQuery;
-use tokio::task::JoinHandle;
+use tokio::task::{JoinHandle, JoinSet};
 
 use crate::clock::Clock;
 use crate::config::LogsConfig;
@@ -51,7 +52,8 @@ pub(crate) struct Awslogs {
     collecting: BTreeMap<String, Collecting>,
     proxies: Option<ProxyLogs>,
     answers: Answers,
-    review: Option<JoinHandle<()>>,
+    /// The loops that call the controller of the current session. Dropping the set ends them.
+    calls: JoinSet<()>,
 }
 
 #[derive(Debug)]
@@ -103,7 +105,7 @@ impl Awslogs {
         };
         let answers = Answers::new(store.clone(), clock);
         let proxies = store.clone().zip(folder).map(|(store, folder)| ProxyLogs::start(store, folder, clock));
-        Ok(Self { store, sent_to_aws, clock, collecting: BTreeMap::new(), proxies, answers, review: None })
+        Ok(Self { store, sent_to_aws, clock, collecting: BTreeMap::new(), proxies, answers, calls: JoinSet::new() })
     }
 
     /// Reads the access logs of Service Connect. `None` if this agent keeps no logs.
@@ -178,12 +180,11 @@ impl Awslogs {
     }
 
     /// A session began: from now on this controller is told, and asked what may go.
-    pub(crate) fn session(&mut self, controller: &str) {
-        if let Some(before) = self.review.take() {
-            before.abort();
-        }
+    pub(crate) fn session(&mut self, controller: &str, instance_arn: &str) {
+        self.calls = JoinSet::new();
         if let Some(store) = &self.store {
-            self.review = Some(tokio::spawn(review::run(Arc::clone(store), controller.to_owned(), self.clock)));
+            self.calls.spawn(review::run(Arc::clone(store), controller.to_owned(), self.clock));
+            self.calls.spawn(announce::run(Arc::clone(store), controller.to_owned(), instance_arn.to_owned()));
         }
     }
 
@@ -196,8 +197,5 @@ impl Awslogs {
 impl Drop for Awslogs {
     fn drop(&mut self) {
         self.collecting.values().for_each(|one| one.task.abort());
-        if let Some(review) = &self.review {
-            review.abort();
-        }
     }
 }

@@ -1,10 +1,12 @@
-//! The readers of log groups: the metric filters and subscriptions that the leader feeds. A stream's folder has the position of each
-//! reader, so neither lines nor positions enter the controllers' log, and a new leader continues where the last one stopped.
+//! The readers of log groups: the metric filters, subscriptions and embedded metrics that the leader feeds. A stream's folder has the
+//! position of each reader, so neither lines nor positions enter the controllers' log, and a new leader continues where the last one
+//! stopped.
 
 use std::{fs, io};
 
+use drydock_model::awslogs::{EMBEDDED_METRICS_MARK, EMBEDDED_METRICS_READER};
 use drydock_model::filter_pattern::{FilterPattern, Message};
-use drydock_proto::agent::{LogAnswer, ReadUnreadLogs, StoredLogReader, StoredLogReaders};
+use drydock_proto::agent::{LogAnswer, ReadUnreadLogs, StoredLogEvent, StoredLogReader, StoredLogReaders};
 
 use super::frames::{self, Frames};
 use super::page::{PAGE_BYTES_MAX, weight};
@@ -32,6 +34,26 @@ impl Stream {
         for reader in &mut self.readers {
             reader.position = reader.position.min(self.next);
         }
+        // Only a stream that has had a record has this reader. The position of its last record isn't stored.
+        if self.readers.iter().any(|reader| reader.name == EMBEDDED_METRICS_READER) {
+            self.metrics_end = self.next;
+        }
+    }
+
+    /// Looks at events that were just appended from `start` on. Returns whether one may be a record in the embedded metric format.
+    pub(super) fn note_embedded_metrics(&mut self, start: u64, events: &[StoredLogEvent]) -> bool {
+        let mut placed = (start..).zip(events);
+        let Some((first, _)) = placed.find(|(_, event)| event.message.contains(EMBEDDED_METRICS_MARK)) else {
+            return false;
+        };
+        // A reader that has caught up skips the ordinary events in between.
+        if !self.has_unread(EMBEDDED_METRICS_READER)
+            && let Err(error) = self.acknowledge(EMBEDDED_METRICS_READER, first)
+        {
+            tracing::warn!(%error, "embedded metrics may be lost if the agent restarts");
+        }
+        self.metrics_end = self.next;
+        true
     }
 
     fn position_of(&self, reader: &str) -> u64 {
@@ -39,7 +61,8 @@ impl Stream {
     }
 
     pub(super) fn has_unread(&self, reader: &str) -> bool {
-        self.position_of(reader) < self.next
+        let end = if reader == EMBEDDED_METRICS_READER { self.metrics_end } else { self.next };
+        self.position_of(reader) < end
     }
 
     /// Notes that a reader is done with the events before `position`.
@@ -114,8 +137,6 @@ fn matches_any(patterns: &[FilterPattern], text: &str) -> bool {
 mod tests {
     use std::path::Path;
 
-    use drydock_proto::agent::StoredLogEvent;
-
     use super::*;
     use crate::logs::About;
     use crate::logs::store::{Bounds, Store};
@@ -162,6 +183,26 @@ mod tests {
         put(&store, "a", 3_000, &["error 2"]);
         assert_eq!(messages(&read(&store, "first")), ["error 2"]);
         assert_eq!(messages(&read(&store, "second")), ["error 1", "error 2"]);
+    }
+
+    #[test]
+    fn only_a_stream_with_a_record_waits_for_the_reader_of_embedded_metrics_also_after_a_restart() {
+        let folder = tempfile::tempdir().unwrap();
+        let waiting = |store: &Store| store.unread_groups(EMBEDDED_METRICS_READER);
+        let store = open(folder.path());
+        put(&store, "a", 2_000, &["error before"]);
+        assert!(waiting(&store).is_empty() && waiting(&open(folder.path())).is_empty());
+
+        let record = r#"{"_aws":{"CloudWatchMetrics":[]},"level":"error"}"#;
+        put(&store, "a", 2_000, &["error just before", record, "fine"]);
+        assert_eq!(waiting(&store), ["g"]);
+        let store = open(folder.path());
+        let page = read(&store, EMBEDDED_METRICS_READER);
+        assert_eq!(messages(&page), [record]);
+
+        store.acknowledge("g", EMBEDDED_METRICS_READER, page.positions).unwrap();
+        put(&store, "a", 3_000, &["error after"]);
+        assert!(waiting(&store).is_empty());
     }
 
     #[test]

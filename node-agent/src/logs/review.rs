@@ -54,7 +54,7 @@ async fn of_group(store: &Arc<Store>, channel: &Channel, group_arn: String, sett
     done.await?.map_err(|error| error.to_string())
 }
 
-async fn on_disk<T: Send + 'static>(
+pub(super) async fn on_disk<T: Send + 'static>(
     store: &Arc<Store>,
     work: impl FnOnce(&Store) -> T + Send + 'static,
 ) -> Result<T, String> {

@@ -11,6 +11,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use drydock_engine::limits::Millis;
 use drydock_proto::agent::{LogProgress, StoredLogEvent};
+use tokio::sync::Notify;
 
 use super::stream::{About, Stream};
 
@@ -35,6 +36,8 @@ pub(crate) struct Store {
     folder: PathBuf,
     bounds: Bounds,
     kept: Mutex<Kept>,
+    /// An event was stored that may be a record in the embedded metric format.
+    pub(super) metrics_stored: Notify,
 }
 
 #[derive(Debug, Default)]
@@ -66,7 +69,7 @@ impl Store {
                 }
             }
         }
-        Ok(Self { folder: folder.to_owned(), bounds, kept: Mutex::new(kept) })
+        Ok(Self { folder: folder.to_owned(), bounds, kept: Mutex::new(kept), metrics_stored: Notify::new() })
     }
 
     fn lock(&self) -> MutexGuard<'_, Kept> {
@@ -90,7 +93,7 @@ impl Store {
         // Where a container writes to it, too, that one goes on where it was.
         let taken = kept.streams.get(&name).map(|stream| stream.taken).unwrap_or_default();
         events.iter_mut().for_each(|event| event.taken = Some(taken));
-        kept.change(&name, |stream| stream.append(&events)).unwrap_or(Ok(()))?;
+        kept.change(&name, |stream| self.append_to(stream, &events)).unwrap_or(Ok(()))?;
         kept.make_room(&name, self.bounds)
     }
 
@@ -108,8 +111,17 @@ impl Store {
     pub(crate) fn append(&self, name: &Name, events: &[StoredLogEvent]) -> io::Result<()> {
         let mut kept = self.lock();
         let missing = || io::Error::new(io::ErrorKind::NotFound, "the log stream was deleted");
-        kept.change(name, |stream| stream.append(events)).ok_or_else(missing)??;
+        kept.change(name, |stream| self.append_to(stream, events)).ok_or_else(missing)??;
         kept.make_room(name, self.bounds)
+    }
+
+    fn append_to(&self, stream: &mut Stream, events: &[StoredLogEvent]) -> io::Result<()> {
+        let start = stream.next;
+        stream.append(events)?;
+        if stream.note_embedded_metrics(start, events) {
+            self.metrics_stored.notify_one();
+        }
+        Ok(())
     }
 
     /// A stream as it is now.
@@ -125,6 +137,15 @@ impl Store {
     /// The streams in which events wait for a reader.
     pub(crate) fn unread(&self, group_arn: &str, reader: &str) -> Vec<Stream> {
         self.lock().of_group(group_arn).filter(|stream| stream.has_unread(reader)).cloned().collect()
+    }
+
+    /// The groups in which events wait for a reader.
+    pub(super) fn unread_groups(&self, reader: &str) -> Vec<String> {
+        let kept = self.lock();
+        let unread = kept.streams.iter().filter(|(_, stream)| stream.has_unread(reader));
+        let mut groups: Vec<String> = unread.map(|((group, _), _)| group.clone()).collect();
+        groups.dedup();
+        groups
     }
 
     /// Moves a reader forward in some streams of a group. If the disk fails, the positions still hold until the agent restarts.

@@ -79,6 +79,8 @@ pub(crate) struct Stream {
     pub(super) taken: LogProgress,
     /// How far filters have read.
     pub(super) readers: Vec<StoredLogReader>,
+    /// No event from this position on is a record in the embedded metric format.
+    pub(super) metrics_end: u64,
     /// A write failed in the last file: nothing can follow there.
     spoilt: bool,
 }
@@ -98,6 +100,7 @@ impl Stream {
             ingested_at: 0,
             taken,
             readers: Vec::new(),
+            metrics_end: 0,
             spoilt: false,
         }
     }

@@ -11,9 +11,9 @@ use drydock_proto::agent::agent_control_server::{AgentControl, AgentControlServe
 use drydock_proto::agent::agent_message::Message as Up;
 use drydock_proto::agent::controller_message::Message as Down;
 use drydock_proto::agent::{
-    AgentMessage, AssignedTask, ControllerMessage, ExecMessage, FetchLogEventsRequest, FetchLogEventsResponse, Hello,
-    LogAnswer, LogAnswered, LogChunk, Manifest, PushLogsResponse, Report, ReportAck, ReviewLogsRequest,
-    ReviewLogsResponse, TaskSequence, Welcome,
+    AgentMessage, AnnounceLogMetricsRequest, AnnounceLogMetricsResponse, AssignedTask, ControllerMessage, ExecMessage,
+    FetchLogEventsRequest, FetchLogEventsResponse, Hello, LogAnswer, LogAnswered, LogChunk, Manifest, PushLogsResponse,
+    Report, ReportAck, ReviewLogsRequest, ReviewLogsResponse, TaskSequence, Welcome,
 };
 use drydock_proto::control::ExecInput;
 use drydock_proto::ecs::{ContainerDefinition, TaskDefinition};
@@ -98,6 +98,13 @@ impl AgentControl for Service {
         _: Request<FetchLogEventsRequest>,
     ) -> Result<Response<FetchLogEventsResponse>, Status> {
         Err(Status::not_found("no events are to be kept"))
+    }
+
+    async fn announce_log_metrics(
+        &self,
+        _: Request<AnnounceLogMetricsRequest>,
+    ) -> Result<Response<AnnounceLogMetricsResponse>, Status> {
+        Ok(Response::new(AnnounceLogMetricsResponse {}))
     }
 
     async fn review_logs(&self, _: Request<ReviewLogsRequest>) -> Result<Response<ReviewLogsResponse>, Status> {

@@ -1,5 +1,6 @@
 //! Feeds metric filters and subscriptions on the leader. It asks each agent which readers have events waiting, and then reads, handles
 //! and acknowledges their pages. The backlog stays on the agents' disks, and a page that wasn't acknowledged is read again.
+//! Embedded metrics are read in the same way, but only after an agent has announced them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -7,9 +8,14 @@ use std::time::Duration;
 
 use drydock_kit::{Millis, Scope, State};
 use drydock_logs::failures;
-use drydock_logs::filters::{MetricFilters, Reader, Subscription};
+use drydock_logs::filters::{MetricFilters, Reader, ReaderKind, Subscription, embedded};
+use drydock_model::arn::short_name;
+use drydock_model::awslogs::EMBEDDED_METRICS_MARK;
+use drydock_model::requests::logs::of_arn;
 use drydock_proto::agent::log_query::Query;
-use drydock_proto::agent::{AcknowledgeLogs, FindUnreadLogs, LogAnswer, LogReader, ReadUnreadLogs};
+use drydock_proto::agent::{
+    AcknowledgeLogs, AnnounceLogMetricsRequest, FindUnreadLogs, LogAnswer, LogReader, ReadUnreadLogs,
+};
 use drydock_state::{Command, InstanceKey};
 use tokio::sync::{Semaphore, mpsc, oneshot};
 use tokio::task::JoinSet;
@@ -32,7 +38,7 @@ const PAGES_MAX: usize = 8;
 /// Agents that are asked at a time, and the readers in one question. The others follow.
 const QUESTIONS_MAX: usize = 64;
 const READERS_ASKED_MAX: usize = 200;
-/// Hints that wait. Further events are found by the next question.
+/// Hints that wait. Further events are found by the next question or announcement.
 const HINTS_MAX: usize = 64;
 /// PutLogEvents waits at most this long for its group's subscriptions.
 const HINT_WAIT_MAX: Duration = Duration::from_millis(250);
@@ -41,7 +47,7 @@ const HINT_WAIT_MAX: Duration = Duration::from_millis(250);
 struct Hint {
     readers: Vec<Reader>,
     instance: InstanceKey,
-    done: Arc<oneshot::Sender<()>>,
+    done: Option<Arc<oneshot::Sender<()>>>,
 }
 
 /// The way into the leader's loop.
@@ -60,11 +66,32 @@ impl Flows {
             return;
         }
         let (done, finished) = oneshot::channel();
-        let hint = Hint { readers, instance, done: Arc::new(done) };
-        let is_sent = self.hints().as_ref().is_some_and(|hints| hints.try_send(hint).is_ok());
-        if is_sent {
+        if self.send(Hint { readers, instance, done: Some(Arc::new(done)) }) {
             let _ = timeout(HINT_WAIT_MAX, finished).await;
         }
+    }
+
+    /// As for filters, an agent is asked only about the groups of which the state says that it keeps a stream. It announces the
+    /// others again, by when the state may know of a new stream.
+    pub(super) fn take_announcement(&self, state: &State, announcement: &AnnounceLogMetricsRequest) {
+        let Ok(id) = u128::from_str_radix(short_name(&announcement.container_instance_arn), 16) else { return };
+        let mut by_instance = BTreeMap::<InstanceKey, Vec<Reader>>::new();
+        for (scope, name) in announcement.group_arns.iter().filter_map(|arn| of_arn(arn)) {
+            let Some(group) = state.log_group(&scope, name) else { continue };
+            let mut instances = state.log_streams(&group.key, "").filter_map(|stream| stream.instance);
+            if let Some(instance) = instances.find(|instance| instance.id == id) {
+                let reader = Reader { scope, group: name.to_owned(), kind: ReaderKind::EmbeddedMetrics };
+                by_instance.entry(instance).or_default().push(reader);
+            }
+        }
+        for (instance, readers) in by_instance {
+            self.send(Hint { readers, instance, done: None });
+        }
+    }
+
+    /// Returns whether the leader's loop has taken the hint.
+    fn send(&self, hint: Hint) -> bool {
+        self.hints().as_ref().is_some_and(|hints| hints.try_send(hint).is_ok())
     }
 
     /// Runs until the leader's scope drops it.
@@ -85,7 +112,7 @@ impl Flows {
                     work.ask(&feeder, readers);
                     round = Box::pin(next_round(host));
                 }
-                Some(hint) = hints.recv() => work.feed(&feeder, hint.instance, hint.readers, Some(&hint.done)),
+                Some(hint) = hints.recv() => work.feed(&feeder, hint.instance, hint.readers, hint.done.as_ref()),
                 Some(result) = work.questions.join_next() => {
                     let (instance, readers) = joined(result);
                     work.asked.remove(&instance);
@@ -227,10 +254,10 @@ impl Feeder {
     async fn feed(&self, instance: InstanceKey, reader: &Reader) -> Result<(), ApiError> {
         loop {
             let _slot = self.pages.acquire().await;
-            let has_more = if reader.subscription.is_some() {
-                self.feed_subscription(instance, reader).await?
-            } else {
-                self.feed_metrics(instance, reader).await?
+            let has_more = match reader.kind {
+                ReaderKind::MetricFilters => self.feed_metrics(instance, reader).await?,
+                ReaderKind::Subscription(_) => self.feed_subscription(instance, reader).await?,
+                ReaderKind::EmbeddedMetrics => self.feed_embedded_metrics(instance, reader).await?,
             };
             if !has_more {
                 return Ok(());
@@ -271,20 +298,42 @@ impl Feeder {
         }
         let now = host.clock().now_ms();
         let (requests, page) = calls::compute(move || (current.publish(&page, now), page)).await;
-        let caller = Caller::root(reader.scope.clone());
         for (filter, request) in requests {
-            let fields = serde_json::from_str(&request).map_err(|_| unexpected("PutMetricData"))?;
-            match host.call(&caller, "cloudwatch", "PutMetricData", fields).await {
-                Err(ApiError::Aws(error)) => {
-                    let message =
-                        format!("A metric filter of {} has lost values: {}", reader.group_arn(), error.message);
-                    calls::report(host, &reader.scope, &filter, failures::DELIVERY, &message).await;
-                }
-                result => drop(result?),
+            if let Some(refusal) = self.publish(&reader.scope, &request).await? {
+                let message = format!("A metric filter of {} has lost values: {refusal}", reader.group_arn());
+                calls::report(host, &reader.scope, &filter, failures::DELIVERY, &message).await;
             }
         }
         self.acknowledge(instance, reader, page.positions).await?;
         Ok(page.more)
+    }
+
+    async fn feed_embedded_metrics(&self, instance: InstanceKey, reader: &Reader) -> Result<bool, ApiError> {
+        let host = &*self.host;
+        let LogAnswer { events, positions, more, .. } =
+            self.read(instance, reader, vec![EMBEDDED_METRICS_MARK.to_owned()], 0).await?;
+        let (version, own, now) = (host.view().now(), reader.clone(), host.clock().now_ms());
+        let embedded::Extract { requests, mut flaw } =
+            calls::compute(move || embedded::extract(&version.state, &own, &events, now)).await;
+        for request in requests {
+            flaw = self.publish(&reader.scope, &request).await?.or(flaw);
+        }
+        if let Some(flaw) = flaw {
+            let flaw = flaw.trim_end_matches('.');
+            let message = format!("The embedded metrics of {} have lost values: {flaw}.", reader.group_arn());
+            calls::report(host, &reader.scope, &embedded::resource(&reader.group), failures::DELIVERY, &message).await;
+        }
+        self.acknowledge(instance, reader, positions).await?;
+        Ok(more)
+    }
+
+    /// Calls PutMetricData with this JSON. Returns CloudWatch's message if it refuses, because a retry would be refused too.
+    async fn publish(&self, scope: &Scope, request: &str) -> Result<Option<String>, ApiError> {
+        let fields = serde_json::from_str(request).map_err(|_| unexpected("PutMetricData"))?;
+        match self.host.call(&Caller::root(scope.clone()), "cloudwatch", "PutMetricData", fields).await {
+            Err(ApiError::Aws(error)) => Ok(Some(error.message)),
+            result => result.map(|_| None),
+        }
     }
 
     async fn feed_subscription(&self, instance: InstanceKey, reader: &Reader) -> Result<bool, ApiError> {

@@ -127,11 +127,13 @@ fn read_lambda<R: Operation<Answer: 'static>>(state: &State, scope: &Scope, requ
 
 #[cfg(test)]
 mod tests {
+    use drydock_logs::filters::ReaderKind;
+
     use super::*;
 
     fn admitted(is_on_circle: bool, pause: Millis) -> usize {
         let scope = Scope { region: "us-east-1".to_owned(), account: "1".to_owned() };
-        let reader = Reader { scope, group: "app".to_owned(), subscription: Some("all".to_owned()) };
+        let reader = Reader { scope, group: "app".to_owned(), kind: ReaderKind::Subscription("all".to_owned()) };
         let guard = Guard::default();
         (0..50).filter(|round| guard.count(&reader, round * pause, || is_on_circle)).count()
     }

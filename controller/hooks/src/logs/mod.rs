@@ -12,6 +12,7 @@ mod subscriptions;
 
 use drydock_model::arn::Scope;
 use drydock_model::error::Origin::{self, Gap};
+use drydock_proto::agent::AnnounceLogMetricsRequest;
 use drydock_proto::logs::{FilterLogEventsRequest, FilterLogEventsResponse};
 use drydock_requests::stores::log_groups;
 use drydock_requests::{Request, Response, logs};
@@ -43,6 +44,11 @@ pub async fn search(
         Response::Logs(logs::Response::FilterLogEvents(page)) => Ok(*page),
         _ => Err(unexpected("FilterLogEvents")),
     }
+}
+
+/// Has the leader read the embedded metrics that an agent has announced.
+pub fn read_embedded_metrics(host: &dyn Host, announcement: &AnnounceLogMetricsRequest) {
+    host.services().logs.flows.take_announcement(&host.view().now().state, announcement);
 }
 
 #[tonic::async_trait]

@@ -1,12 +1,15 @@
-//! The latest failure of each filter and Firehose stream, for `drydock status`. No client waits for a delivery, so a failure would
-//! otherwise go unnoticed.
+//! The latest failure of each filter, each Firehose stream and each group's embedded metrics, for `drydock status`. No client waits for
+//! a delivery, so a failure would otherwise go unnoticed.
 
 use drydock_kit::proto::state::RecordedResource;
-use drydock_kit::{Apply, AwsError, Call, ClockShift, Document, Keys, Millis, PROBLEM_SHOWN_MS, Query, ServiceProblem};
+use drydock_kit::{
+    Apply, AwsError, Call, ClockShift, Document, Keys, Millis, PROBLEM_SHOWN_MS, Query, SCHEMA_FAIR_STORES, Scope,
+    ServiceProblem, State,
+};
 use drydock_model::reasons::is_unknown_to_agent;
 use prost::Message as _;
 
-use crate::filters::Reader;
+use crate::filters::{Reader, embedded};
 use crate::proto::state::FlowFailure;
 
 /// The kind of problem for data that hasn't arrived.
@@ -30,11 +33,13 @@ impl Document for FlowFailure {
     }
 }
 
-/// The write that records a failure of the resource with this name in the state. `None` if one was recorded recently.
+/// The write that records a failure of the resource with this name in the state. `None` if one was recorded recently, or if
+/// the write would have no effect.
 #[must_use]
 pub fn report(query: &Query<'_>, resource: &str, kind: &str, message: &str) -> Option<Call> {
     let known = query.state.document::<FlowFailure>(query.scope, resource);
-    if known.is_some_and(|known| query.now < known.at + RENEWAL_MS) {
+    let is_recent = known.is_some_and(|known| query.now < known.at + RENEWAL_MS);
+    if is_recent || !is_recordable(query.state, query.scope, resource) {
         return None;
     }
     let message = format!("{message:.MESSAGE_CHARS_MAX$}").replace(char::is_control, " ");
@@ -56,8 +61,15 @@ pub fn report_old_agent(query: &Query<'_>, reader: &Reader, instance: &str, erro
     report(query, &reader.first_filter(query.state)?, DELIVERY, &message)
 }
 
+fn is_recordable(state: &State, scope: &Scope, resource: &str) -> bool {
+    match resource.strip_prefix(embedded::FAILURE_PREFIX) {
+        Some(group) => state.schema() >= SCHEMA_FAIR_STORES && state.log_group(scope, group).is_some(),
+        None => state.document::<RecordedResource>(scope, resource).is_some(),
+    }
+}
+
 pub(crate) fn record(apply: &mut Apply<'_>, failure: &FlowFailure) -> Result<(), AwsError> {
-    if apply.state.document::<RecordedResource>(apply.scope, &failure.resource).is_some() {
+    if is_recordable(apply.state, apply.scope, &failure.resource) {
         let stored = FlowFailure { at: apply.now, ..failure.clone() };
         apply.put_document(apply.scope, &failure.resource, &stored);
     }

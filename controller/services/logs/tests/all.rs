@@ -1,6 +1,7 @@
 //! All tests of this crate, as one program.
 #![allow(clippy::unwrap_used, clippy::needless_pass_by_value, reason = "tests")]
 
+mod embedded;
 mod filters;
 mod firehose;
 mod firehose_api;

@@ -4,12 +4,14 @@ use std::sync::Arc;
 
 use drydock_access::MemberRow;
 use drydock_controller_hooks::host::caller::Rights;
+use drydock_controller_hooks::logs::read_embedded_metrics;
 use drydock_model::requests::logs;
 use drydock_proto::agent::agent_control_server::AgentControl;
 use drydock_proto::agent::controller_message::Message;
 use drydock_proto::agent::{
-    AgentMessage, ControllerMessage, ExecMessage, FetchLogEventsRequest, FetchLogEventsResponse, LogAnswer,
-    LogAnswered, LogChunk, PushLogsResponse, Refused, ReviewLogsRequest, ReviewLogsResponse,
+    AgentMessage, AnnounceLogMetricsRequest, AnnounceLogMetricsResponse, ControllerMessage, ExecMessage,
+    FetchLogEventsRequest, FetchLogEventsResponse, LogAnswer, LogAnswered, LogChunk, PushLogsResponse, Refused,
+    ReviewLogsRequest, ReviewLogsResponse,
 };
 use drydock_proto::control::ExecInput;
 use futures_util::stream::{BoxStream, StreamExt as _};
@@ -90,6 +92,15 @@ impl AgentControl for AgentApi {
         let events = self.leader()?.log_queries.events(&request.into_inner().query_id);
         let events = events.ok_or_else(|| Status::not_found("nobody waits for this (any more)"))?;
         Ok(Response::new(FetchLogEventsResponse { events }))
+    }
+
+    async fn announce_log_metrics(
+        &self,
+        request: Request<AnnounceLogMetricsRequest>,
+    ) -> Result<Response<AnnounceLogMetricsResponse>, Status> {
+        self.leader()?;
+        read_embedded_metrics(self.core.host(), request.get_ref());
+        Ok(Response::new(AnnounceLogMetricsResponse {}))
     }
 
     async fn review_logs(&self, request: Request<ReviewLogsRequest>) -> Result<Response<ReviewLogsResponse>, Status> {

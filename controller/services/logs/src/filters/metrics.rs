@@ -7,23 +7,12 @@ use drydock_kit::table::typed;
 use drydock_kit::{AwsError, Millis, State};
 use drydock_model::filter_pattern::{FilterPattern, Match, Message, Selector};
 use drydock_proto::agent::LogAnswer;
-use serde::{Deserialize, Serialize};
-use serde_json::json;
+use serde::Deserialize;
 
 use super::checks::parse_pattern;
+use super::data::{self, DIMENSION_BYTES_MAX, Datum, Dimension, is_in_range, is_name, second_of};
 use super::{METRICS, Reader, load};
 use crate::proto::state::ActiveLogFilter;
-
-/// Values in one request. More go into further requests.
-const DATA_MAX: usize = 200;
-/// An event that is at most this old counts for the present. An alarm may have just evaluated the event's own period, and would miss it.
-const RECENT_MS: Millis = 5_000;
-/// CloudWatch takes no older data (two weeks, less a minute for the request), and no data further ahead.
-const AGE_MAX_MS: Millis = 14 * 86_400_000 - 60_000;
-const AHEAD_MAX_MS: Millis = 2 * 3_600_000;
-/// CloudWatch's bounds for a value, and for the bytes of a dimension's value. An event beyond them publishes nothing.
-const VALUE_MAX: f64 = 1e108;
-const DIMENSION_BYTES_MAX: usize = 1_024;
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -63,41 +52,8 @@ struct Sample {
     value_bits: u64,
 }
 
-/// The request of CloudWatch's operation.
-#[derive(Serialize)]
-#[serde(rename_all = "PascalCase")]
-struct PutMetricData<'a> {
-    namespace: &'a str,
-    metric_data: &'a [Datum<'a>],
-}
-
-#[derive(Serialize)]
-#[serde(rename_all = "PascalCase")]
-struct Datum<'a> {
-    metric_name: &'a str,
-    dimensions: Vec<Dimension<'a>>,
-    unit: &'a str,
-    /// In seconds.
-    timestamp: u64,
-    values: [f64; 1],
-    counts: [u32; 1],
-}
-
-#[derive(Serialize)]
-#[serde(rename_all = "PascalCase")]
-struct Dimension<'a> {
-    name: &'a str,
-    value: &'a str,
-}
-
 fn number(text: &str) -> Option<f64> {
-    text.trim().parse().ok().filter(|number: &f64| number.abs() <= VALUE_MAX)
-}
-
-fn second_of(timestamp: Millis, now: Millis) -> Option<u64> {
-    let is_recent = (now.saturating_sub(RECENT_MS)..now).contains(&timestamp);
-    let time = if is_recent { now } else { timestamp };
-    (now.saturating_sub(AGE_MAX_MS)..now + AHEAD_MAX_MS).contains(&time).then_some(time / 1_000)
+    text.trim().parse().ok().filter(|number| is_in_range(*number))
 }
 
 impl MetricFilter {
@@ -120,8 +76,7 @@ impl MetricFilter {
             Some(selector) => number(&selector.select(found)?)?,
             None => number(&self.metric.metric_value)?,
         };
-        let is_valid =
-            |text: &String| (1..=DIMENSION_BYTES_MAX).contains(&text.len()) && !text.contains(char::is_control);
+        let is_valid = |text: &String| is_name(text, DIMENSION_BYTES_MAX);
         let dimensions = self.dimensions.iter().map(|selector| selector.select(found).filter(is_valid));
         Some(Sample { second, dimensions: dimensions.collect::<Option<_>>()?, value_bits: value.to_bits() })
     }
@@ -137,8 +92,10 @@ impl MetricFilter {
             dimensions: dimensions.map(|(name, value)| Dimension { name, value }).collect(),
             unit: self.metric.unit.as_deref().unwrap_or("None"),
             timestamp: sample.second,
-            values: [f64::from_bits(sample.value_bits)],
-            counts: [count],
+            values: vec![f64::from_bits(sample.value_bits)],
+            counts: vec![count.into()],
+            statistic_values: None,
+            storage_resolution: None,
         }
     }
 }
@@ -203,10 +160,8 @@ impl MetricFilters {
                 }
             }
             let data: Vec<Datum<'_>> = counts.iter().map(|(sample, count)| filter.datum(sample, *count)).collect();
-            for part in data.chunks(DATA_MAX) {
-                let request = json!(PutMetricData { namespace: &filter.metric.metric_namespace, metric_data: part });
-                requests.push((key.clone(), request.to_string()));
-            }
+            requests
+                .extend(data::requests(&filter.metric.metric_namespace, &data).map(|request| (key.clone(), request)));
         }
         requests
     }

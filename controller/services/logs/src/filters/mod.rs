@@ -1,6 +1,9 @@
-//! Metric filters and subscription filters: which of them are active, and what they make of a page of log events.
+//! Metric filters and subscription filters: which of them are active, and what they make of a page of log events. Embedded metrics are
+//! read in the same way, but need no filter.
 
 mod checks;
+mod data;
+pub mod embedded;
 mod metrics;
 mod subscriptions;
 
@@ -10,6 +13,7 @@ use drydock_kit::proto::state::{RecordedResource, ResourceCreator};
 use drydock_kit::table::rows::text;
 use drydock_kit::table::{Changed, Members, Records, typed};
 use drydock_kit::{Apply, ClockShift, Document, SCHEMA_KEPT_DATA, Scope, State};
+use drydock_model::awslogs::EMBEDDED_METRICS_READER;
 use drydock_state::query::catalog::Entry;
 pub use metrics::MetricFilters;
 pub use subscriptions::{Payload, Subscription, Target};
@@ -34,19 +38,30 @@ impl Document for ActiveLogFilter {
     }
 }
 
-/// Something that reads a group's events at its own pace: one subscription, or all metric filters together.
+/// Something that reads a group's events at its own pace.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Reader {
     /// The group's region and account.
     pub scope: Scope,
     /// The group's name.
     pub group: String,
-    /// The name of the subscription filter, or `None` for the metric filters.
-    pub subscription: Option<String>,
+    /// What becomes of the events.
+    pub kind: ReaderKind,
+}
+
+/// What a [`Reader`] reads for.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub enum ReaderKind {
+    /// All metric filters of the group together.
+    MetricFilters,
+    /// The subscription filter with this name.
+    Subscription(String),
+    /// The records in the embedded metric format.
+    EmbeddedMetrics,
 }
 
 impl Reader {
-    /// The readers of all regions.
+    /// The readers of the filters in all regions.
     #[must_use]
     pub fn all(state: &State) -> Vec<Self> {
         let mut readers: Vec<Self> = state.scopes().flat_map(|scope| Self::under(state, scope, "")).collect();
@@ -63,15 +78,17 @@ impl Reader {
     fn under(state: &State, scope: &Scope, prefix: &str) -> Vec<Self> {
         let readers = state.documents_from::<ActiveLogFilter>(scope, prefix, "").filter_map(|(key, _)| {
             let (group, name) = split_key(key)?;
-            let subscription = key.starts_with(SUBSCRIPTIONS).then(|| name.to_owned());
-            Some(Self { scope: scope.clone(), group: group.to_owned(), subscription })
+            let is_subscription = key.starts_with(SUBSCRIPTIONS);
+            let kind =
+                if is_subscription { ReaderKind::Subscription(name.to_owned()) } else { ReaderKind::MetricFilters };
+            Some(Self { scope: scope.clone(), group: group.to_owned(), kind })
         });
         readers.collect()
     }
 
     /// The name in the state of the subscription filter, or of the first active metric filter.
     pub(crate) fn first_filter(&self, state: &State) -> Option<String> {
-        if let Some(name) = &self.subscription {
+        if let ReaderKind::Subscription(name) = &self.kind {
             return Some(format!("{SUBSCRIPTIONS}{}\0{name}", self.group));
         }
         let prefix = format!("{METRICS}{}\0", self.group);
@@ -88,7 +105,11 @@ impl Reader {
     /// The name under which agents store the reader's positions. It can never change.
     #[must_use]
     pub fn name(&self) -> String {
-        self.subscription.as_ref().map_or_else(|| "metrics".to_owned(), |name| format!("subscription {name}"))
+        match &self.kind {
+            ReaderKind::MetricFilters => "metrics".to_owned(),
+            ReaderKind::Subscription(name) => format!("subscription {name}"),
+            ReaderKind::EmbeddedMetrics => EMBEDDED_METRICS_READER.to_owned(),
+        }
     }
 }
 

@@ -14,7 +14,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::checks::parse_pattern;
-use super::{Reader, SUBSCRIPTIONS, is_waiting, load};
+use super::{Reader, ReaderKind, SUBSCRIPTIONS, is_waiting, load};
 use crate::proto::state::ActiveLogFilter;
 
 /// Compressed bytes of a payload, so that it fits an asynchronous event as base64. Only a single event can exceed this.
@@ -129,7 +129,8 @@ impl Subscription {
     #[must_use]
     pub fn find(state: &State, reader: &Reader) -> Option<Self> {
         let scope = &reader.scope;
-        let key = format!("{SUBSCRIPTIONS}{}\0{}", reader.group, reader.subscription.as_ref()?);
+        let ReaderKind::Subscription(name) = &reader.kind else { return None };
+        let key = format!("{SUBSCRIPTIONS}{}\0{name}", reader.group);
         let mut subscription = Self::new(scope, typed(&load(state, scope, &key)?).ok()?).ok()?;
         subscription.since = state.document::<ActiveLogFilter>(scope, &key)?.since;
         subscription.actor.creator = creator(state, scope, &key);

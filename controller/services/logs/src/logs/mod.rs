@@ -290,6 +290,7 @@ pub(crate) fn remove_with_group(apply: &mut Apply<'_>, group: &str) {
     for name in names {
         filters::forget(apply, &name);
     }
+    filters::forget(apply, &filters::embedded::resource(group));
 }
 
 fn check_listing(records: &Records<'_>, request: &mut Members) -> Result<(), AwsError> {
