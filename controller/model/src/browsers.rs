@@ -47,12 +47,36 @@ impl<'a> Way<'a> {
     }
 }
 
+/// The origin of the page in a `Referer` header. A page can withhold that header, but can't name another origin in it.
+#[must_use]
+pub fn origin_of(referer: &str) -> Option<&str> {
+    let (scheme, rest) = referer.split_once("://")?;
+    let authority = rest.split(['/', '?', '#']).next()?;
+    referer.get(..scheme.len() + "://".len() + authority.len())
+}
+
+/// Whether an origin is on the browser's own machine. Browsers resolve names under `.localhost` without asking anybody.
+#[must_use]
+pub fn is_loopback(origin: &str) -> bool {
+    let Some((_, authority)) = origin.split_once("://") else { return false };
+    let name = plain(host(authority));
+    name == "localhost"
+        || name.ends_with(".localhost")
+        || name.parse().is_ok_and(|address: IpAddr| address.is_loopback())
+}
+
 /// Why a request isn't carried out.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
     /// A page of another origin sent it.
     #[error("A web page of another origin sent this request, and such pages have no say here.")]
     Page,
+    /// A page of another origin asks for an object that wasn't opened to it.
+    #[error(
+        "A web page of another origin asked for an object that isn't public, and that no CORS rule opens to the page. For a \
+         presigned URL, check that it hasn't expired, and give the page and the endpoint the same host name."
+    )]
+    Object,
     /// It asks for a name that may be anybody's, who may have pointed it here after his page was loaded.
     #[error(
         "The host name {0} isn't allowed on this port. To allow it, pass `--public-name {0}` to `drydock up` or `drydock controller`."
@@ -65,7 +89,7 @@ impl Refusal {
     #[must_use]
     pub fn status(&self) -> u16 {
         match self {
-            Self::Page => 403,
+            Self::Page | Self::Object => 403,
             Self::Name(_) => 421,
         }
     }
@@ -137,7 +161,7 @@ fn host(authority: &str) -> &str {
 
 #[cfg(test)]
 mod tests {
-    use super::{PublicNames, Way};
+    use super::{PublicNames, Way, is_loopback, origin_of};
 
     /// `Host`, `Origin` and `Sec-Fetch-Site`, `-` where there is none; then the status, 200 for none.
     const TABLE: &str = "
@@ -201,6 +225,26 @@ mod tests {
             rows += 1;
         }
         assert_eq!(rows, 45);
+    }
+
+    #[test]
+    fn only_the_host_of_a_referer_says_that_its_page_is_on_this_machine() {
+        assert_eq!(origin_of("https://app.test:8443/a/b?c"), Some("https://app.test:8443"));
+        for (referer, expected) in [
+            ("http://localhost:3000/", true),
+            ("http://127.0.0.2/a", true),
+            ("http://[::1]:8000/", true),
+            ("http://web.elb.localhost:8080/", true),
+            ("http://localhost.evil.test/", false),
+            ("http://127.0.0.1.nip.io/", false),
+            ("http://evil.test/@localhost", false),
+            ("http://evil.test/?http://localhost", false),
+            ("http://evil.test#.localhost", false),
+            ("http://10.0.0.1/", false),
+            ("localhost", false),
+        ] {
+            assert_eq!(origin_of(referer).is_some_and(is_loopback), expected, "{referer}");
+        }
     }
 
     #[test]

@@ -74,8 +74,9 @@ async fn what_isn_t_as_announced_changes_nothing() -> Result<()> {
     presigned_urls_and_unusual_headers_work(&cluster.controllers[0]).await?;
     s3_control_changes_the_tags_of_a_bucket(&cluster.controllers[0]).await?;
     checksums_of_multipart_uploads_are_verified(&cluster.controllers[0]).await?;
-    other_pages_may_only_link_to_presigned_urls(&cluster.controllers[0]).await?;
+    other_pages_may_link_to_presigned_urls(&cluster.controllers[0]).await?;
     cors_rules_open_only_their_own_objects(&cluster.controllers[0]).await?;
+    other_sites_embed_only_what_was_opened_to_them(&cluster.controllers[0]).await?;
     cluster.finish().await
 }
 
@@ -117,7 +118,7 @@ async fn presigned_urls_and_unusual_headers_work(member: &Member) -> Result<()> 
     Ok(())
 }
 
-async fn other_pages_may_only_link_to_presigned_urls(member: &Member) -> Result<()> {
+async fn other_pages_may_link_to_presigned_urls(member: &Member) -> Result<()> {
     let url = "/shop/p?AWSAccessKeyId=any&Signature=x&Expires=1";
     let link = ["Sec-Fetch-Site: cross-site", "Sec-Fetch-Dest: document"];
     for (first, headers, status, part) in [
@@ -131,6 +132,48 @@ async fn other_pages_may_only_link_to_presigned_urls(member: &Member) -> Result<
         let answer = ask(member, first, headers, b"").await?;
         let said = format!("{}\n{}", answer.head, String::from_utf8_lossy(&answer.body));
         ensure!(answer.status == status && said.contains(part), "{first} {headers:?}: {said}");
+    }
+    Ok(())
+}
+
+async fn other_sites_embed_only_what_was_opened_to_them(member: &Member) -> Result<()> {
+    let rule = "<AllowedOrigin>http://app.test</AllowedOrigin><AllowedMethod>GET</AllowedMethod>";
+    expect(member, ("PUT /media", &[], ""), 200, "").await?;
+    expect(member, ("PUT /media?cors", &[], &format!("<a><CORSRule>{rule}</CORSRule></a>")), 200, "").await?;
+    expect(member, ("PUT /media/open", &["X-Amz-Acl: public-read"], "x"), 200, "").await?;
+    expect(member, ("PUT /media/own", &[], "x"), 200, "").await?;
+    let (local, allowed, stranger) =
+        ("Referer: http://localhost:3000/", "Referer: http://app.test/a", "Referer: http://app.test.example/");
+    let token = "&x-amz-security-token=drydock-made-up-arn:aws:ecs:us-east-1:000000000000:task/default/0";
+    for (first, headers, status) in [
+        ("GET /media/open", &[][..], 200),
+        ("HEAD /media/open", &[stranger], 200),
+        ("GET /open", &["Host: media.s3.localhost", "Range: bytes=0-"], 206),
+        ("GET /media/open", &["Origin: http://app.example"], 200),
+        ("GET /media/open", &["Host: example.org"], 403),
+        ("GET /media/open?acl", &[local], 403),
+        ("GET /media/open/../own", &[], 403),
+        ("DELETE /media/open", &[local], 403),
+        ("GET /media/own", &[allowed], 200),
+        ("GET /media/own", &[local], 403),
+        ("GET /media/own", &[stranger], 403),
+        ("GET /media/own", &["Origin: http://app.example"], 403),
+        ("GET /media/own?SIGNED", &[local], 200),
+        ("GET /media/own?SIGNED", &[stranger], 403),
+        ("GET /media/own?SIGNED", &[], 403),
+        (&format!("GET /media/own?SIGNED{token}"), &[], 403),
+        ("GET /media/own?AWSAccessKeyId=any&Signature=x&Expires=1", &[local], 403),
+        ("GET /media?SIGNED", &[local], 403),
+        ("GET /media", &[allowed], 403),
+        ("GET /metrics", &[local], 403),
+    ] {
+        let first = first.replace("SIGNED", "AWSAccessKeyId=any&Signature=x&Expires=99999999999");
+        for destination in ["image", "style", "script", "font", "video", "iframe"] {
+            let fetch = ["Sec-Fetch-Site: cross-site", &format!("Sec-Fetch-Dest: {destination}")];
+            let answer = ask(member, &first, &[headers, &fetch].concat(), b"").await?;
+            let is_confined = status == 403 || answer.header("content-security-policy") == Some("sandbox");
+            ensure!(answer.status == status && is_confined, "{first} {headers:?} {destination}: {}", answer.head);
+        }
     }
     Ok(())
 }

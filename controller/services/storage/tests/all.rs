@@ -1,9 +1,11 @@
 //! All tests of this crate, as one program.
 #![allow(clippy::unwrap_used, clippy::needless_pass_by_value, reason = "tests")]
 
+mod clean_ups;
 mod condition_keys;
 mod notifications;
 mod operations;
+mod public_objects;
 mod receivers;
 mod table_settings;
 mod table_streams;

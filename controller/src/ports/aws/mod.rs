@@ -144,7 +144,7 @@ async fn before_routes(State(port): State<Arc<Port>>, mut request: Request, next
     // Health and figures are nobody else's either, and a page may open a WebSocket anywhere.
     if let Err(refusal) = browsers::check(&port.core.public_names, request.uri(), request.headers()) {
         let (mut head, body) = request.into_parts();
-        if !Box::pin(s3::admits_page(&port, &head)).await {
+        if let Err(refusal) = Box::pin(s3::admit_page(&port, &head, refusal)).await {
             return refuse_page(&port.core, refusal.into());
         }
         head.extensions.insert(s3::FromPage);

@@ -13,6 +13,7 @@ mod object_reads;
 pub(crate) mod object_restrictions;
 mod objects;
 pub mod port;
+mod public;
 pub(crate) mod setting_rules;
 pub(crate) mod settings;
 pub(crate) mod tagged;

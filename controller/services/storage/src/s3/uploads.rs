@@ -6,7 +6,7 @@ use drydock_kit::Origin::{self, Aws, Gap};
 use drydock_kit::table::rows::{set, some, text, typed};
 use drydock_kit::table::template::at;
 use drydock_kit::table::{Answered, Change, Decided, Members, Records, Row};
-use drydock_kit::{AwsError, Leader, Millis, SCHEMA_KEPT_DATA, refused};
+use drydock_kit::{AwsError, Leader, Millis, SCHEMA_FAIR_STORES, SCHEMA_KEPT_DATA, refused};
 use drydock_model::ids;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -16,6 +16,7 @@ use super::listing::{PAGE_MAX, repeated, shown};
 use super::notifications::EventKind;
 use super::objects::{Object, Properties, check_match, copy_result, is_upgraded};
 use super::setting_rules::invalid_argument;
+use super::settings::digest;
 use super::unsupported;
 use crate::blobs::{BLOB_BYTES_MAX, Blob};
 
@@ -169,8 +170,15 @@ pub(super) fn create_without_checksum(records: &Records<'_>, given: &Members) ->
     begin(records, given, None)
 }
 
+/// An id has the first 24 digits of `random`, and 8 check digits. These tell an ended upload from an invented id, so nothing has to be
+/// stored about ended uploads.
+fn checked_id(bucket: &Bucket, key: &str, random: &str) -> String {
+    format!("{random:.24}{:.8}", digest(&format!("{random:.24} {}", bucket.row(key))))
+}
+
 fn begin(records: &Records<'_>, given: &Members, checksum: Option<ChecksumMethod>) -> Result<Decided, AwsError> {
-    let (bucket, key, id) = (Bucket::of(records, given)?, text(given, "Key"), ids::hex32(records.bits, 0));
+    let (bucket, key, random) = (Bucket::of(records, given)?, text(given, "Key"), ids::hex32(records.bits, 0));
+    let id = if records.state.schema() >= SCHEMA_FAIR_STORES { checked_id(&bucket, key, &random) } else { random };
     if Upload::count(records, &bucket.row("")) >= UPLOADS_MAX {
         return Err(records.invalid(Gap, format!("A bucket can have at most {UPLOADS_MAX} unfinished uploads here.")));
     }
@@ -320,8 +328,15 @@ fn completed(given: &Members, object: &Object, receipt: Members) -> Members {
     object.checksum.clone().into_iter().chain(receipt).chain(set(answer)).collect()
 }
 
+/// As on AWS, this also succeeds for an upload that was completed or aborted, because clients abort in their clean-up.
 pub(super) fn abort(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
-    Ok((end(records, &Upload::of(records, given)?.0), Members::new()))
+    let (bucket, id) = (Bucket::of(records, given)?, text(given, "UploadId"));
+    let was_issued = records.state.schema() >= SCHEMA_FAIR_STORES && checked_id(&bucket, text(given, "Key"), id) == id;
+    match Upload::of(records, given) {
+        Ok((row, _)) => Ok((end(records, &row), Members::new())),
+        Err(_) if was_issued => Ok(Decided::default()),
+        Err(missing) => Err(missing),
+    }
 }
 
 /// A part's `Checksum` has all of its checksums, for the AWS port.

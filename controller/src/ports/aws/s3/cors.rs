@@ -1,4 +1,5 @@
-//! Web pages of other origins. The port refuses all their requests, except those for objects that a bucket's CORS rules allow.
+//! Web pages of other origins. The port refuses all their requests, except those for objects that a bucket's CORS rules allow, or that
+//! the page may [embed](super::embedding).
 //!
 //! S3 itself carries out any request, and leaves CORS to the browser. That isn't enough here: an open cluster can't verify signatures,
 //! so any page could forge one and post a form.
@@ -10,13 +11,13 @@ use axum::response::Response;
 use drydock_controller_hooks::storage::buckets;
 use drydock_controller_hooks::storage::buckets::CorsRule;
 use drydock_kit::Query;
-use drydock_model::browsers::Way;
+use drydock_model::browsers::{Refusal, Way};
 
 use super::super::destination::Destination;
 use super::super::failure::Failure;
 use super::super::streams::header;
 use super::super::{Port, services};
-use super::{S3, control, refused, route};
+use super::{S3, control, embedding, refused, route};
 
 /// The operations that rules can allow. Settings are missing because they would widen the rules, and copies because they read other
 /// buckets.
@@ -47,17 +48,19 @@ const REQUESTED_METHOD: &str = "access-control-request-method";
 /// The headers that a preflight request may name. A request that names more matches no rule.
 const REQUESTED_HEADERS_MAX: usize = 100;
 
-/// Marks a request that [`admits_page`] has admitted. Only S3 may answer it.
+/// Marks a request that [`admit_page`] has admitted. Only S3 may answer it.
 #[derive(Clone, Copy)]
 pub(in super::super) struct FromPage;
 
-fn rules(port: &Port, bucket: &str) -> Vec<CorsRule> {
+pub(super) fn rules(port: &Port, bucket: &str) -> Vec<CorsRule> {
     CorsRule::of_bucket(&Query::new(&port.core.view.now().state, &port.core.scope), bucket)
 }
 
-/// Whether S3 may answer a request that the port's guard against other origins has refused.
-pub(in super::super) async fn admits_page(port: &Port, head: &Parts) -> bool {
-    let Some(origin) = header(&head.headers, "origin") else { return false };
+/// Decides whether S3 may answer a request for which the port's guard against other origins has this refusal.
+///
+/// # Errors
+/// That refusal, or one that says more.
+pub(in super::super) async fn admit_page(port: &Port, head: &Parts, refusal: Refusal) -> Result<(), Refusal> {
     let names = &port.core.public_names;
     let way = Way::of(head.uri.authority().map(|authority| authority.as_str()), |name| {
         head.headers.get(name).map(HeaderValue::as_bytes)
@@ -68,24 +71,43 @@ pub(in super::super) async fn admits_page(port: &Port, head: &Parts) -> bool {
     let names_s3 = match Destination::of(&head.uri, &head.headers, |_| true) {
         Destination::Elsewhere(service) if service == S3 => true,
         Destination::Unsaid => false,
-        _ => return false,
+        _ => return Err(refusal),
     };
     if !has_own_host || !buckets::is_name(bucket) || port.fallbacks.serves(S3) || control::is_asked(head) {
-        return false;
+        return Err(refusal);
     }
-    if head.method == Method::OPTIONS {
-        return true;
+    let origin = header(&head.headers, "origin");
+    if head.method == Method::OPTIONS && origin.is_some() {
+        return Ok(());
     }
-    let operation = services::signed(S3).and_then(|service| route::operation(service.model(), head, &path));
-    let Some(operation) = operation.filter(|operation| FOR_PAGES.contains(operation)) else { return false };
+    let found =
+        services::signed(S3).and_then(|service| Some((service, route::operation(service.model(), head, &path)?)));
+    let Some((service, operation)) = found.filter(|(_, operation)| FOR_PAGES.contains(operation)) else {
+        return Err(refusal);
+    };
     port.core.catch_up().await;
     if !names_s3 && super::region_of(port, bucket).is_none() {
-        return false;
+        return Err(refusal);
     }
-    // A browser hides the response to a read with an `Origin` unless a rule matches, and a verified signature needs no rule.
-    matches!(operation, "GetObject" | "HeadObject")
-        || port.gate.wants_signatures(&port.core)
-        || rules(port, bucket).iter().any(|rule| rule.allows(origin, head.method.as_str(), &[]))
+    // A verified signature needs no rule.
+    let is_allowed = |origin: &str| {
+        port.gate.wants_signatures(&port.core)
+            || rules(port, bucket).iter().any(|rule| rule.allows(origin, head.method.as_str(), &[]))
+    };
+    if origin.is_some_and(is_allowed) {
+        return Ok(());
+    }
+    if !matches!(operation, "GetObject" | "HeadObject") {
+        return Err(refusal);
+    }
+    // A browser hides the response to a read with an `Origin` unless a rule matches, and S3 relies on that. But if the browser names
+    // another site, a private object isn't even sent, so that it reaches neither the page's cache nor its timers.
+    let is_hidden = origin.is_some() && !matches!(way.site, Some("cross-site" | "same-site"));
+    if is_hidden || embedding::is_allowed(port, (service, operation), head, &path) {
+        Ok(())
+    } else {
+        Err(Refusal::Object)
+    }
 }
 
 /// The headers with which the first matching rule allows a request. `None` if no rule matches.
