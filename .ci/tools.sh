@@ -7,6 +7,10 @@ plugin_packages=(boto3==1.45.11 botocore==1.45.11 flit-core==4.2.0 mypy==2.5.0 p
 # Tools that deploy to ECS. The tests find them on the path.
 deploy_tools=target/deploy-tools
 deploy_packages=(ansible-core==2.19.15 boto3 ecs-deploy==1.17.0)
+# Libraries that applications bring. A task runs them with the machine's own Python.
+libraries=target/libraries
+library_packages=('aiodynamo[httpx]==26.4' amazon-sqs-extended-client==1.0.1 aws-lambda-powertools==3.42.2 boto3==1.45.11 django==5.2.20
+    django-storages==1.14.6)
 # The CDK, which also needs Node.js.
 cdk=target/cdk
 cdk_packages=(aws-cdk-lib==2.275.0)
@@ -105,6 +109,13 @@ wanted = ("ansible_collections/community/aws/", "ansible_collections/amazon/aws/
 wheel.extractall(sysconfig.get_path("purelib"), [name for name in wheel.namelist() if name.startswith(wanted)])
 PYTHON
     echo "${deploy_packages[*]}" >"$deploy_tools/complete"
+}
+
+install_libraries() {
+    need_package /usr/bin/python3 python3
+    rm -rf --one-file-system "$libraries"
+    python3 -m pip --python /usr/bin/python3 install --quiet --target "$libraries" "${library_packages[@]}"
+    echo "${library_packages[*]}" >"$libraries/complete"
 }
 
 install_cdk() {

@@ -1,4 +1,4 @@
-//! Runs the boto3 scripts of `tests/clients` for waiters, Logs Insights, presigning and port forwarding.
+//! Runs the boto3 scripts of `tests/clients` for waiters, Logs Insights, presigning, port forwarding and the libraries of applications.
 
 use anyhow::Result;
 use drydock_tests::aws_clients::client;
@@ -50,6 +50,25 @@ async fn logs_are_queried_and_tailed() -> Result<()> {
 #[ignore = "needs boto3"]
 async fn logs_flow_through_filters_and_firehose() -> Result<()> {
     run(Cluster::start(Options::default()).await?, "log_flows.py", &[]).await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full; needs boto3"]
+async fn ids_and_tokens_have_the_forms_of_aws() -> Result<()> {
+    run(Cluster::start(Options { controllers: 1, instances: 1, ..Options::default() }).await?, "identifiers.py", &[])
+        .await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full; needs boto3, docker, libraries"]
+async fn the_libraries_of_applications_work_in_a_task() -> Result<()> {
+    let libraries = drydock_tests::provided("DRYDOCK_TEST_LIBRARIES")?;
+    let engine = Engine::reach()?;
+    engine.need_image()?;
+    let options = Options { controllers: 1, docker_host: Some(engine.host()), ..Options::default() };
+    let cluster = engines::cluster(docker::IMAGE, options).await?;
+    cluster.run("trust configure --task-roles enforce")?;
+    run(cluster, "libraries/deploy.py", &[docker::IMAGE, &libraries]).await
 }
 
 #[tokio::test(flavor = "multi_thread")]
