@@ -3,7 +3,7 @@
 use drydock_access::roles::{self, is_among};
 use drydock_access::{agents, denied};
 use drydock_check::Account;
-use drydock_check::permissions::session_denial;
+use drydock_check::permissions::claimed_denial;
 use drydock_controller_hooks::host::caller::{Caller, Rights};
 use drydock_kit::Query;
 use drydock_kit::authorization::Permission;
@@ -74,6 +74,17 @@ impl Objection {
     }
 }
 
+/// The message of a service that words the lack of a dependent permission itself.
+fn own_wording(action: &str, dependent: &str) -> Option<&'static str> {
+    match (action, dependent) {
+        ("ecs:CreateCapacityProvider", "autoscaling:CreateOrUpdateTags") => Some(
+            "The capacity provider could not be created because you do not have autoscaling:CreateOrUpdateTags permissions to \
+             create tags on the Auto Scaling group.",
+        ),
+        _ => None,
+    }
+}
+
 fn describe(origin: &mut Origin, permission: &Permission) {
     origin.action = permission.action.chars().take(AUDIT_TEXT_CHARS_MAX).collect();
     origin.resource = permission.resources.join(" ");
@@ -110,6 +121,7 @@ impl Core {
             for permission in Permission::dependent(state, &caller.scope, package, operation, &fields) {
                 // The trail has both the missing permission and the request that it has stopped.
                 self.authorize(&mut caller.clone(), &permission)
+                    .map_err(|error| own_wording(&action, &permission.action).map_or(error, denied))
                     .inspect_err(|error| self.record(caller, Some(error.name.as_str())))?;
             }
         }
@@ -126,7 +138,7 @@ impl Core {
             Rights::User(user) => roles::objection(user, permission).as_deref().map(Objection::because),
             Rights::Task(task) => task_roles::objection(self, *task, permission),
             Rights::Automation(actor) => automation::objection(self, actor, permission),
-            Rights::Session(role) => self.objection_to_session(role, permission),
+            Rights::Claimed(identity) => self.objection_to_claimed(identity, permission),
             Rights::Agent(_, row) => match row.instance_key() {
                 Some(instance) if agents::allows(&self.view.now().state, instance, permission) => None,
                 // An agent that enrolled while its session was opening is tied to its instance at its next session.
@@ -147,10 +159,10 @@ impl Core {
         Ok(())
     }
 
-    fn objection_to_session(&self, role: &str, permission: &Permission) -> Option<Objection> {
+    fn objection_to_claimed(&self, identity: &str, permission: &Permission) -> Option<Objection> {
         let state = &self.view.now().state;
         let account = Account::new(Query::at(state, &self.scope, self.clock.now_ms()));
-        let (resource, refusal) = session_denial(&account, role, permission)?;
+        let (resource, refusal) = claimed_denial(&account, identity, permission)?;
         Some(Objection { resource: Some(resource.to_owned()), message_ending: refusal.message_ending() })
     }
 

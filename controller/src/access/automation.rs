@@ -1,9 +1,9 @@
 //! Holds the calls of stacks, schedules, rules and state machines to their roles, as [`super::task_roles`] does for tasks.
 
+use drydock_access::Denial;
 use drydock_access::denials::{self, Automation};
-use drydock_access::{Denial, Trust};
 use drydock_check::Account;
-use drydock_check::permissions::admits_source;
+use drydock_check::permissions::is_free_of_creator;
 use drydock_kit::authorization::Permission;
 use drydock_kit::{Actor, Millis, Query, Scope, ServiceProblem, State};
 
@@ -19,9 +19,8 @@ const REPORTED_MS: Millis = 25 * 3_600_000;
 pub(super) fn objection(core: &Core, actor: &Actor, permission: &Permission) -> Option<Objection> {
     let automation = Automation::of(actor)?;
     let state = &core.view.now().state;
-    if actor.role.is_empty()
-        && (ignores_creator(state, &actor.source) || is_invited(state, &core.scope, &actor.source, permission))
-    {
+    let account = Account::new(Query::new(state, &core.scope));
+    if actor.role.is_empty() && is_free_of_creator(&account, &actor.source, permission) {
         return None;
     }
     let objection = task_roles::objection_to_role(
@@ -32,20 +31,6 @@ pub(super) fn objection(core: &Core, actor: &Actor, permission: &Permission) -> 
         &permission.live_keys(),
     )?;
     (!automation.is_exempt(state)).then_some(objection)
-}
-
-/// On AWS, only a stack acts with its creator's rights. `like_aws` alone therefore doesn't hold a rule or a bucket to the role that
-/// has deployed it, and evaluates the target's own policy instead.
-fn ignores_creator(state: &State, source: &str) -> bool {
-    let trust = Trust::of(state);
-    let is_stack = source.split(':').nth(2) == Some("cloudformation");
-    !is_stack && state.settings().like_aws && !trust.required && trust.task_roles.is_empty()
-}
-
-/// As on AWS, a bucket, a log group or a rule without a role may deliver to a resource whose own policy allows that.
-fn is_invited(state: &State, scope: &Scope, source: &str, permission: &Permission) -> bool {
-    let account = Account::new(Query::new(state, scope));
-    permission.resources.iter().all(|resource| admits_source(&account, source, &permission.action, resource))
 }
 
 /// One warning for each piece of automation whose role still lacks a permission that it has needed recently.
@@ -61,8 +46,10 @@ fn problem(state: &State, scope: &Scope, recorded: &[Denial]) -> Option<ServiceP
     let mut missing = task_roles::still_missing(state, scope, automation.role, recorded.to_vec());
     // A creator's role is known by its name, and a passed role by its ARN.
     if !automation.role.starts_with("arn:") {
-        missing
-            .retain(|lack| !is_invited(state, scope, automation.source, &Permission::on(&lack.action, &lack.resource)));
+        let account = Account::new(Query::new(state, scope));
+        missing.retain(|lack| {
+            !is_free_of_creator(&account, automation.source, &Permission::on(&lack.action, &lack.resource))
+        });
     }
     let (first, others) = missing.split_first()?;
     let mut message = format!(

@@ -17,7 +17,7 @@ pub(crate) enum Grant {
 impl Grant {
     /// The grant of a caller who was just admitted.
     pub(crate) fn of(core: &Core, caller: &Caller) -> Self {
-        if caller.is_user() || core.is_closed() { Self::Credentials(caller.rights.clone()) } else { Self::Open }
+        if caller.is_proven_user() || core.is_closed() { Self::Credentials(caller.rights.clone()) } else { Self::Open }
     }
 
     /// Whether the caller is known to have access still.

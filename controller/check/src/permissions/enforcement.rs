@@ -1,5 +1,6 @@
-//! Decides a live request of a task, of automation or of a session, by the policies of its role and of its resource. The controller asks
-//! when the request arrives. `explain`, `status` and `check` ask again for a recorded request, to see whether it has been allowed since.
+//! Decides a live request of a task, of automation, of a session or of an IAM user, by the policies of its caller and of its resource.
+//! The controller asks when the request arrives. `explain`, `status` and `check` ask again for a recorded request, to see whether it has
+//! been allowed since.
 
 use std::sync::Arc;
 
@@ -10,7 +11,7 @@ use drydock_model::arn::partition;
 use drydock_policy::{Arn, Context, Decision, Principal, Refusal, Request, RolePolicies};
 
 use super::call::{Actor, Call, Purpose, regional_arn, s3_arn, universal_keys};
-use super::judge::{self, Problem};
+use super::judge;
 use super::resources::Guard;
 use crate::Account;
 use crate::Consequence::BrokenFeature;
@@ -85,10 +86,14 @@ pub fn first_lack<'a>(
     reported
 }
 
-/// The resource on which a session of AssumeRole is refused, with the cause. Deployment tools use such sessions, so a doubt never
-/// refuses one, whatever the mode of task roles is.
+/// The resource on which a session of AssumeRole or an IAM user is refused, with the cause. `identity` is the ARN of the role or the
+/// user. Deployment tools use such credentials, so a doubt never refuses them, whatever the mode of task roles is.
 #[must_use]
-pub fn session_denial<'a>(account: &Account<'_>, role: &str, permission: &'a Permission) -> Option<(&'a str, Refusal)> {
+pub fn claimed_denial<'a>(
+    account: &Account<'_>,
+    identity: &str,
+    permission: &'a Permission,
+) -> Option<(&'a str, Refusal)> {
     let (state, action) = (account.query.state, permission.action_in_policies());
     // STS lets anybody assume any role, and AWS's policies say nothing about Drydock's own actions.
     let is_exempt = action.starts_with("sts:") || action.starts_with("drydock:");
@@ -98,7 +103,7 @@ pub fn session_denial<'a>(account: &Account<'_>, role: &str, permission: &'a Per
     let keys = &permission.live_keys();
     permission.resources.iter().find_map(|resource| {
         let attempt = Attempt { action, resource, keys, is_continuation: permission.is_continuation };
-        let refusal = in_region_of(account, resource, |account| attempt.refusal_of_session(account, role))?;
+        let refusal = in_region_of(account, resource, |account| attempt.certain_refusal(account, identity))?;
         Some((resource.as_str(), refusal))
     })
 }
@@ -154,19 +159,29 @@ impl<'a> Attempt<'a> {
         Some(Lack { reason, message_ending, is_refused: is_enforced && (is_strict || fails_on_aws()) })
     }
 
-    /// Why AWS is certain to refuse the attempt of any session of the role.
-    fn refusal_of_session(&self, account: &Account<'_>, role: &str) -> Option<Refusal> {
-        // A session may do whatever a task with the same role may do.
-        self.lack_in_region(account, role)?;
+    /// Why AWS is certain to refuse the attempt of a user, or of any session of a role.
+    fn certain_refusal(&self, account: &Account<'_>, identity: &str) -> Option<Refusal> {
+        let mut keys = self.keys.clone();
+        // Users are read only here, so that a task or a stack can't gain rights by naming a user as its role.
+        let policies = if judge::is_user(identity) {
+            let user = drydock_iam::read_user(account.query.state, account.query.scope, identity)?;
+            keys.set("aws:PrincipalType", "User");
+            keys.set("aws:username", &user.name);
+            Arc::new(user)
+        } else {
+            account.policies.role(account, identity).filter(|_| !judge::is_linked_role(identity))?
+        };
+        let attempt = Attempt { keys: &keys, ..*self };
+        // The caller may do whatever a task with the same policies may do.
+        if attempt.decide(account, &policies).0 == Decision::Allowed {
+            return None;
+        }
         // Unlike a task, a person may have signed in with a second factor, so that key stays unknown.
         let actor = Actor {
             context: universal_keys(account),
-            ..Actor::role(account, &judge::role_resource(account, role), role)
+            ..Actor::role(account, &judge::role_resource(account, identity), identity)
         };
-        judge::objections(account, &self.as_call(&actor)).into_iter().find_map(|objection| match objection.problem {
-            Problem::Denied(refusal) if objection.action == self.action => Some(refusal),
-            _ => None,
-        })
+        judge::refusal(account, &attempt.as_call(&actor), &policies, self.action)
     }
 
     /// The decision, and whether only the resource's policy leaves it open.
@@ -237,6 +252,18 @@ fn in_region_of<T>(account: &Account<'_>, resource: &str, read: impl FnOnce(&Acc
         Some(arn) => read(&Account::new(Query::at(query.state, &Scope::of(&arn), query.now))),
         None => read(account),
     }
+}
+
+/// Whether automation that has no role of its own may make a call regardless of its creator's role. `source` is its ARN.
+#[must_use]
+pub fn is_free_of_creator(account: &Account<'_>, source: &str, permission: &Permission) -> bool {
+    let state = account.query.state;
+    let trust = Trust::of(state);
+    let is_like_aws_alone = state.settings().like_aws && !trust.required && trust.task_roles.is_empty();
+    // On AWS, only a stack acts with its creator's rights. `like_aws` evaluates the policies of other sources' targets instead.
+    let is_stack = source.split(':').nth(2) == Some("cloudformation");
+    (is_like_aws_alone && !is_stack)
+        || permission.resources.iter().all(|resource| admits_source(account, source, &permission.action, resource))
 }
 
 /// Whether the policy of a queue, a topic or a function certainly lets the rule, the bucket or the log group with this ARN deliver to

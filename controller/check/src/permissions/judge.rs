@@ -69,6 +69,31 @@ pub(super) fn certain_denial(account: &Account<'_>, call: &Call) -> Option<Strin
     Some(format!("User: {user} is not authorized to perform: {} on resource: {resource}{reason}", objection.action))
 }
 
+/// Why AWS is certain to refuse an action of a call to a role or a user with these policies.
+pub(super) fn refusal(account: &Account<'_>, call: &Call, policies: &RolePolicies, action: &str) -> Option<Refusal> {
+    let guard = account.policies.guard_on_aws(account, call.resource.as_deref().unwrap_or("*"));
+    let judge = Judge { account, call, guard: &guard };
+    let (_, Problem::Denied(refusal)) = judge.of_role(policies, action)? else { return None };
+    // A resource's policy that names a user isn't limited by the user's boundary, as it would be for a role.
+    let bypasses_boundary = is_user(&policies.arn)
+        && refusal.layer == Layer::Boundary
+        && refusal.statement.is_none()
+        && !matches!(
+            judge.decide(Principal::Role(&judge.bare_role(&policies.arn)), action, &guard.policy),
+            Decision::Denied(_)
+        );
+    (!bypasses_boundary).then_some(refusal)
+}
+
+pub(super) fn is_user(arn: &str) -> bool {
+    Arn::parse(arn).is_some_and(|arn| arn.resource.starts_with("user/"))
+}
+
+/// AWS itself keeps the policies of service-linked roles right.
+pub(super) fn is_linked_role(role: &str) -> bool {
+    role.contains("/aws-service-role/") || role.starts_with("AWSServiceRoleFor")
+}
+
 pub(super) fn role_name(role: &str) -> &str {
     role.rsplit('/').next().unwrap_or(role)
 }
@@ -176,8 +201,7 @@ impl Judge<'_, '_> {
         role: &str,
         judge: impl FnOnce(&RolePolicies) -> Option<(FindingResource, Problem)>,
     ) -> Option<(FindingResource, Problem)> {
-        // AWS itself keeps the policies of service-linked roles right.
-        if role.contains("/aws-service-role/") || role.starts_with("AWSServiceRoleFor") {
+        if is_linked_role(role) {
             return None;
         }
         let is_real = |policies: &Arc<RolePolicies>| was_refused(self.call) || !self.account.is_stand_in(&policies.arn);

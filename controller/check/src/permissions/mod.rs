@@ -12,7 +12,7 @@ mod resources;
 use std::collections::BTreeMap;
 
 use drydock_policy::{Decision, Policy, Principal, Request};
-pub use enforcement::{Attempt, Lack, admits_source, first_lack, session_denial};
+pub use enforcement::{Attempt, Lack, admits_source, claimed_denial, first_lack, is_free_of_creator};
 pub(crate) use findings::RULES;
 pub(crate) use resources::Policies;
 

@@ -2,7 +2,7 @@
 
 use drydock_access::{Change, Trust, command};
 use drydock_check::Account;
-use drydock_check::permissions::{admits_source, first_lack, session_denial};
+use drydock_check::permissions::{admits_source, claimed_denial, first_lack};
 use drydock_kit::authorization::Permission;
 use drydock_kit::{Query, Scope};
 use drydock_policy::Context;
@@ -322,7 +322,7 @@ fn denial_of_session(like_aws: bool, mode: &str, own: &[Value], attached: Option
     let request = json!({ "clusterName": "shop" });
     let permission = Permission::of(&world.state, &world.scope, "ecs", "CreateCluster", &request);
     let account = Account::new(Query::new(&world.state, &world.scope));
-    let (resource, refusal) = session_denial(&account, ROLE, &permission)?;
+    let (resource, refusal) = claimed_denial(&account, ROLE, &permission)?;
     assert_eq!(resource, arn("ecs", "cluster/shop"));
     Some(refusal.message_ending())
 }

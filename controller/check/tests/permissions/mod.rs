@@ -4,6 +4,7 @@
 //! occurrence of its text. The phrase is optional, and must occur in the findings.
 
 mod enforcement;
+mod identities;
 mod live;
 
 use drydock_check::{Finding, Verdict};

@@ -39,8 +39,9 @@ pub enum Rights {
     Task(TaskKey),
     /// A stack, a schedule, a rule or a state machine that a role limits.
     Automation(Arc<Actor>),
-    /// A session of AssumeRole under `like_aws`, with its role's ARN. Only open clusters have it, so it only takes rights away.
-    Session(Arc<str>),
+    /// A session of AssumeRole or an IAM user under `like_aws`, with the ARN of the role or the user. Nothing proves the claim, but
+    /// only open clusters take it, so it only takes rights away.
+    Claimed(Arc<str>),
     /// A caller without valid credentials in a closed cluster, with the reason.
     Nothing(&'static str),
 }
@@ -118,13 +119,18 @@ impl Caller {
         Self { scope, principal, ..self }
     }
 
-    /// Whether the policies of an IAM role limit it.
+    /// Whether the policies of an IAM role or user limit it.
     pub fn has_policies(&self) -> bool {
-        matches!(self.rights, Rights::Task(_) | Rights::Automation(_) | Rights::Session(_))
+        matches!(self.rights, Rights::Task(_) | Rights::Automation(_) | Rights::Claimed(_))
     }
 
     /// Whether it is a user, and not the root user.
     pub fn is_user(&self) -> bool {
         self.principal.contains(":user/")
+    }
+
+    /// Whether it is a user whose signature was verified, unlike that of an IAM user.
+    pub fn is_proven_user(&self) -> bool {
+        self.is_user() && !matches!(self.rights, Rights::Claimed(_))
     }
 }

@@ -36,17 +36,33 @@ const ARN_CHARS_MAX: usize = 2_048;
 pub fn session_caller(state: &State, scope: &Scope, token: &str, service: &str) -> Option<Caller> {
     let decoded = STANDARD.decode(token).ok().and_then(|bytes| String::from_utf8(bytes).ok());
     let claim = decoded.as_deref().unwrap_or(token).strip_prefix(SESSION_TOKEN_PREFIX)?;
+    // GetSessionToken has made this token for an IAM user.
+    if state.settings().like_aws && drydock_iam::user_id(state, scope, claim).is_some() {
+        return Some(claimed_user(scope, claim));
+    }
     let held_claim = claim.strip_suffix(HELD_SUFFIX);
     let (arn, transitive_tag_keys) = tags::split_token(held_claim.unwrap_or(claim));
     if !is_plain_arn(arn) || !(arn.contains(":assumed-role/") || arn.contains(":federated-user/")) {
         return None;
     }
     let rights = match held_claim.and_then(|_| limiting_role(state, scope, arn)) {
-        Some(role) => Rights::Session(role.into()),
+        Some(role) => Rights::Claimed(role.into()),
         None if service == "sts" => Rights::All,
         None => return None,
     };
     Some(Caller { rights, transitive_tag_keys, ..Caller::named(scope.clone(), arn.to_owned()) })
+}
+
+/// The IAM user that an access key's id claims in an open cluster, if `like_aws` is on. The key's secret isn't verified.
+pub fn key_caller(state: &State, scope: &Scope, key_id: &str) -> Option<Caller> {
+    if !state.settings().like_aws {
+        return None;
+    }
+    Some(claimed_user(scope, &drydock_iam::owner_of_key(state, scope, key_id)?))
+}
+
+fn claimed_user(scope: &Scope, arn: &str) -> Caller {
+    Caller { rights: Rights::Claimed(arn.into()), ..Caller::named(scope.clone(), arn.to_owned()) }
 }
 
 /// The ARN of a session's role, if `like_aws` is on and IAM has the role.
@@ -184,7 +200,7 @@ fn check_token_request(caller: &Caller, operation: &str, seconds: Option<i32>) -
 }
 
 fn check_usable(caller: &Caller) -> Result<(), AwsError> {
-    if caller.is_user() {
+    if caller.is_proven_user() {
         let text = "This cluster takes only the keys of its users, so temporary keys would be of no use.";
         return Err(AwsError::new(Gap, ExceptionName::Own("AccessDenied"), text));
     }
@@ -206,12 +222,13 @@ fn credentials(state: &State, session: &str, now: u64, seconds: i32) -> Credenti
     }
 }
 
-/// The root user's is the account; a user's is 21 characters that stay the same as long as its name does.
+/// The root user's is the account; an IAM user has its own; another user's is 21 characters that follow from its name.
 fn user_id(state: &State, caller: &Caller) -> String {
     if !caller.is_user() {
         return session_id(state, &caller.principal).unwrap_or_else(|| caller.scope.account.clone());
     }
-    id("AIDA", &caller.principal)
+    let in_iam = drydock_iam::user_id(state, &caller.scope, &caller.principal).filter(|_| !caller.is_proven_user());
+    in_iam.unwrap_or_else(|| id("AIDA", &caller.principal))
 }
 
 /// What it begins with, and 17 characters that follow from a text.
@@ -230,7 +247,7 @@ fn id(kind: &str, of: &str) -> String {
 mod tests {
     use drydock_model::arn::Scope;
 
-    use super::{Request, Response, Rights, State, read, session_caller};
+    use super::{Request, Response, Rights, State, claimed_user, read, session_caller};
     use crate::host::caller::Caller;
 
     #[test]
@@ -244,6 +261,15 @@ mod tests {
             let seen = seen_by("sts").map(|caller| (caller.principal, caller.rights, caller.transitive_tag_keys));
             assert_eq!(seen, Some((session.to_owned(), Rights::All, vec!["team".to_owned()])));
         }
+    }
+
+    #[test]
+    fn only_an_iam_user_gets_temporary_keys() {
+        let scope = Scope { region: "us-east-1".into(), account: "123456789012".into() };
+        let proven = Caller::user(scope.clone(), "ann");
+        let claimed = claimed_user(&scope, &proven.principal);
+        let gets_keys = |caller| read(&State::default(), caller, &Request::GetSessionToken(Box::default()), 0).is_ok();
+        assert_eq!((gets_keys(&claimed), gets_keys(&proven)), (true, false));
     }
 
     #[test]

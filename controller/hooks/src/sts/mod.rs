@@ -4,7 +4,7 @@ mod identity;
 mod tags;
 
 use drydock_requests::{Request, Response, sts};
-pub use identity::session_caller;
+pub use identity::{key_caller, session_caller};
 
 use crate::host::caller::Caller;
 use crate::host::errors::ApiError;

@@ -37,6 +37,7 @@ pub(crate) use parameters::check;
 pub(crate) use policies::attachable;
 use policies::*;
 use proto::iam;
+pub use recorded::user_reading::{owner_of_key, read_user, user_id};
 use role_policies::*;
 pub use role_reading::read_role;
 use roles::*;

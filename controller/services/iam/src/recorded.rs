@@ -1,8 +1,9 @@
-//! IAM: OpenID Connect providers, users and groups with their policies and access keys, and the account's settings. Nobody can sign
-//! in with them. Roles and managed policies are in [`crate`].
+//! IAM: OpenID Connect providers, users and groups with their policies and access keys, and the account's settings. They limit
+//! requests only under `like_aws`. Roles and managed policies are in [`crate`].
 
 mod account;
 mod groups;
+pub(crate) mod user_reading;
 
 use drydock_kit::Origin::{self, Aws, Gap};
 use drydock_kit::table::template::{at, text, texts};
@@ -29,7 +30,7 @@ const CONFLICT: &str = "DeleteConflictException";
 const OF_USER: Kind = Kind {
     canonical: |_, name| name.to_lowercase(),
     of: Some(USER),
-    promises: "the policy isn't enforced",
+    promises: "the policy is enforced only with `--like-aws`",
     ..Kind::PLAIN
 };
 

@@ -39,7 +39,7 @@ pub fn read_role(state: &State, scope: &Scope, name_or_arn: &str) -> Option<Role
 }
 
 /// The default version of a policy of the account or of AWS.
-fn managed_policy(state: &State, scope: &Scope, arn: &str) -> Policy {
+pub(crate) fn managed_policy(state: &State, scope: &Scope, arn: &str) -> Policy {
     let name = format!("the policy {}", arn.rsplit('/').next().unwrap_or(arn));
     let version = state.document::<iam::Policy>(scope, arn).and_then(|policy| {
         state.document::<iam::PolicyVersion>(scope, &format!("{arn} {}", policy.default_version_id()))

@@ -7,7 +7,7 @@ use std::time::Instant;
 use axum::http::request::Parts;
 use drydock_controller_hooks::host::caller::{Caller, Rights};
 use drydock_controller_hooks::host::invocations::Invocation;
-use drydock_controller_hooks::sts::session_caller;
+use drydock_controller_hooks::sts::{key_caller, session_caller};
 use drydock_kit::authorization::Permission;
 use drydock_model::account_settings;
 use drydock_model::error::AwsError;
@@ -105,7 +105,7 @@ impl Gate {
         let task_arn = token.and_then(|token| token.strip_prefix(TASK_TOKEN_PREFIX));
         let task = task_arn.and_then(|arn| task_roles::caller(core, scope.clone(), arn));
         if !self.wants_signatures(core) {
-            return Ok(task.unwrap_or_else(|| unproven(core, token, service)));
+            return Ok(task.unwrap_or_else(|| unproven(core, id, token, service)));
         }
         if let Some((task, secret)) =
             task.filter(|_| core.is_closed()).zip(task_arn.and_then(|arn| task_roles::secret(core, arn)))
@@ -134,7 +134,7 @@ impl Gate {
             let task_arn = token.and_then(|token| token.strip_prefix(TASK_TOKEN_PREFIX));
             let task = task_arn.and_then(|arn| task_roles::caller(core, scope.clone(), arn));
             if !self.wants_signatures(core) {
-                return Ok(task.unwrap_or_else(|| unproven(core, token, "s3")));
+                return Ok(task.unwrap_or_else(|| unproven(core, id, token, "s3")));
             }
             if let Some((task, secret)) =
                 task.filter(|_| core.is_closed()).zip(task_arn.and_then(|arn| task_roles::secret(core, arn)))
@@ -212,10 +212,12 @@ impl Gate {
     }
 }
 
-/// The caller on a port that takes any credentials: the session that its token claims, or else the root user.
-fn unproven(core: &Core, token: Option<&str>, service: &str) -> Caller {
-    let session = token.and_then(|token| session_caller(&core.view.now().state, &core.scope, token, service));
-    session.unwrap_or_else(|| Caller::root(core.scope.clone()))
+/// The caller on a port that takes any credentials: the session that its token claims, the IAM user that its key claims, or else the
+/// root user.
+fn unproven(core: &Core, key_id: &str, token: Option<&str>, service: &str) -> Caller {
+    let state = &core.view.now().state;
+    let session = token.and_then(|token| session_caller(state, &core.scope, token, service));
+    session.or_else(|| key_caller(state, &core.scope, key_id)).unwrap_or_else(|| Caller::root(core.scope.clone()))
 }
 
 /// ECS keeps account settings for a role, and not for its sessions. The role therefore makes the requests that use them.
@@ -227,8 +229,8 @@ pub(super) fn use_settings_of_role(caller: &mut Caller, request: &Request) {
             | Request::ListAccountSettings(_)
             | Request::CreateCluster(_)
     );
-    if uses_settings && let Rights::Session(role) = &caller.rights {
-        caller.principal = role.to_string();
+    if uses_settings && let Rights::Claimed(identity) = &caller.rights {
+        caller.principal = identity.to_string();
     }
 }
 
@@ -239,7 +241,7 @@ pub(super) fn use_settings_of_role(caller: &mut Caller, request: &Request) {
 /// `InvalidParameterException`: a user or a session asks for the settings of another principal.
 pub(super) fn as_of(caller: &Caller, mut request: Request) -> Result<Request, AwsError> {
     if let Request::ListAccountSettings(list) = &mut request
-        && (caller.is_user() || matches!(caller.rights, Rights::Session(_)))
+        && (caller.is_user() || matches!(caller.rights, Rights::Claimed(_)))
     {
         let ListAccountSettingsRequest { principal_arn, .. } = list.as_mut();
         let named = principal_arn.get_or_insert_default();
@@ -279,7 +281,7 @@ mod tests {
         };
         let role = "arn:aws:iam::123456789012:role/team/admin";
         let session =
-            Caller { rights: Rights::Session(role.into()), ..Caller::of_role(scope.clone(), "admin", "visit") };
+            Caller { rights: Rights::Claimed(role.into()), ..Caller::of_role(scope.clone(), "admin", "visit") };
         assert_eq!(of(&session, "{}").unwrap().as_deref(), Some(role));
         assert!(of(&session, r#"{"principalArn":"arn:aws:iam::123456789012:root"}"#).is_err());
         let (root, user) = (Caller::root(scope.clone()), Caller::user(scope, "ann"));

@@ -3,11 +3,16 @@
 use drydock_kit::authorization::Source::{self, Custom, Names};
 use drydock_kit::authorization::{ApiRequest, Authorization, Permission, Row, last_segment, on, with_plain_number};
 use drydock_model::arn::short_name;
+use serde_json::json;
 
 use super::passed_roles;
 
-pub(super) const API: Authorization =
-    Authorization { complete: add_cluster, passed_roles: passed_roles::of, ..Authorization::new("ecs", ROWS) };
+pub(super) const API: Authorization = Authorization {
+    complete: add_cluster,
+    passed_roles: passed_roles::of,
+    dependent: tag_group,
+    ..Authorization::new("ecs", ROWS)
+};
 
 const DEFINITIONS: &[Source] = &[Custom(definitions)];
 const SERVICES: Source = Custom(services);
@@ -76,6 +81,20 @@ fn add_cluster(request: &ApiRequest<'_>, permission: &mut Permission) {
         permission.certain_keys.insert("ecs:cluster".to_owned(), arn.clone());
     }
     permission.cluster = Some(arn);
+}
+
+/// ECS tags a capacity provider's Auto Scaling group with the caller's rights. No release has asked for that permission, so only
+/// `like_aws` does.
+fn tag_group(request: &ApiRequest<'_>) -> Vec<Permission> {
+    if request.operation != "CreateCapacityProvider" || !request.state.settings().like_aws {
+        return Vec::new();
+    }
+    let to_tag = |group: &str| {
+        let name = group.split_once(":autoScalingGroupName/").map_or(group, |(_, name)| name);
+        let fields = json!({ "Tags": [{ "ResourceId": name, "Key": "AmazonECSManaged" }] });
+        Permission::of(request.state, request.scope, "autoscaling", "CreateOrUpdateTags", &fields)
+    };
+    request.texts("autoScalingGroupProvider.autoScalingGroupArn").map(to_tag).collect()
 }
 
 fn cluster<'a>(request: &ApiRequest<'a>) -> &'a str {

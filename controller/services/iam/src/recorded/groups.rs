@@ -25,7 +25,7 @@ pub(super) const GROUP: Kind = Kind {
     missing: (MISSING, "The group with name {GroupName} cannot be found."),
     exists: (EXISTS, "Group with name {GroupName} already exists."),
     of: None,
-    promises: "the group grants nothing, and can't be renamed",
+    promises: "the group can't be renamed",
     ..OF_USER
 };
 
@@ -36,7 +36,7 @@ pub(super) const MEMBERSHIP: Kind = Kind {
     key: &["UserName", "GroupName"],
     missing: (MISSING, "The user {UserName} is not in the group {GroupName}."),
     holds: Some((CONFLICT, "Cannot delete entity, must remove users from group first.")),
-    promises: "the user gains no permissions",
+    promises: "the membership counts only with `--like-aws`",
     ..OF_GROUP
 };
 

@@ -31,6 +31,8 @@ const PURPOSE: &str = "registry";
 fn password(port: &Port, caller: &Caller, until: Millis) -> Option<String> {
     let user = match &caller.rights {
         Rights::User(user) => &user.access_key_id,
+        // An IAM user has proved nothing, so its name must not select a secret.
+        Rights::Claimed(_) => "",
         _ => caller.principal.rsplit_once(":user/").map_or("", |(_, name)| name),
     };
     let secret = port.gate.user(&port.core, user).map(|(_, secret)| secret).unwrap_or_default();
