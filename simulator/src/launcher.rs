@@ -50,7 +50,7 @@ pub(crate) struct Launcher {
     kind: Kind,
     /// By provider.
     boot_times: BTreeMap<String, SpanRange>,
-    /// With this, the launcher serves every provider and Auto Scaling group, and its machines have no price.
+    /// With this, the launcher serves every provider, Auto Scaling group and EC2 instance, and its machines have no price.
     pub(crate) common_boot_time: Option<SpanRange>,
     /// The number of machines that each provider has had.
     counts: BTreeMap<String, u32>,
@@ -70,6 +70,10 @@ impl Launcher {
     pub(crate) fn live(&self) -> impl Iterator<Item = &Launch> {
         self.live.values().map(|place| &self.launches[*place])
     }
+}
+
+fn runs_agent(machine: &Machine) -> bool {
+    !machine.cluster.is_empty() && !machine.is_stopped()
 }
 
 /// The hourly prices of the machines of these providers, by instance id.
@@ -118,7 +122,8 @@ impl World {
         self.launcher.read_at = index;
         let mut machines = rpcs::read(state, &ListMachinesRequest {})?.machines;
         let listed_ids: BTreeSet<String> = machines.iter().map(|machine| machine.instance_id.clone()).collect();
-        machines.retain(|machine| !self.launcher.live.contains_key(&machine.instance_id));
+        let known: Vec<Machine> =
+            machines.extract_if(.., |machine| self.launcher.live.contains_key(&machine.instance_id)).collect();
         let prices = match self.launcher.common_boot_time {
             Some(_) => machines.iter().map(|machine| (machine.instance_id.clone(), Dollars::default())).collect(),
             None => hourly_prices(state, machines.iter().map(|machine| machine.group.clone()).collect())?,
@@ -126,6 +131,9 @@ impl World {
         let unlisted: Vec<_> = self.launcher.live.extract_if(.., |id, _| !listed_ids.contains(id)).collect();
         for (_, place) in unlisted {
             self.terminate(place);
+        }
+        for machine in known {
+            self.follow_machine(machine);
         }
         for machine in machines {
             let price = prices.get(&machine.instance_id);
@@ -135,8 +143,27 @@ impl World {
         Ok(())
     }
 
+    /// Stops or starts the agent of a launched machine, after StopInstances or StartInstances, or once its cluster exists.
+    fn follow_machine(&mut self, machine: Machine) {
+        let Some(&place) = self.launcher.live.get(&machine.instance_id) else { return };
+        let launch = &mut self.launcher.launches[place];
+        let runs = runs_agent(&machine);
+        if runs == runs_agent(&launch.machine) {
+            return;
+        }
+        launch.machine = machine;
+        match launch.agent {
+            Some(agent) if runs => self.start_agent(agent),
+            Some(agent) => {
+                self.launcher.next_report.stopped.push(launch.machine.instance_id.clone());
+                self.lose(agent, true);
+            }
+            None => self.boot(place),
+        }
+    }
+
     fn launch(&mut self, machine: Machine, hourly_price: Dollars) -> Result<(), String> {
-        let provider = &machine.group;
+        let provider = if machine.group.is_empty() { &machine.instance_id } else { &machine.group };
         let boot_time = self.launcher.boot_times.get(provider).copied().or(self.launcher.common_boot_time);
         let SpanRange(shortest, longest) = boot_time.ok_or_else(|| format!("{provider} has no boot time"))?;
         let count = self.launcher.counts.entry(provider.clone()).or_default();
@@ -156,7 +183,12 @@ impl World {
 
     /// The boot time of a launch is over.
     pub(crate) fn boot(&mut self, place: usize) {
-        let Launch { name, machine, terminated_at: None, .. } = &self.launcher.launches[place] else { return };
+        let Launch { name, machine, terminated_at: None, agent: None, .. } = &self.launcher.launches[place] else {
+            return;
+        };
+        if !runs_agent(machine) {
+            return;
+        }
         if self.plan.bad_every > 0 && !self.plan.spares(Fault::Agent) && self.random.chance(NEVER_REGISTERS) {
             self.faults += 1;
             let line = format!("the agent of machine {name} never starts");

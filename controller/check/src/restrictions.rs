@@ -1,6 +1,9 @@
 //! Findings about the requests that succeeded here although AWS refuses them. The services have the rules.
 
+use drydock_ec2::JudgedGroup;
+use drydock_kit::restrictions::ToleratedRequest;
 use drydock_kit::{Concern, Registry, restrictions};
+use drydock_proto::control::Respect;
 
 use crate::{Account, Consequence, Report, Rule, Unreadable};
 
@@ -17,6 +20,9 @@ pub(crate) fn examine(account: &Account<'_>, report: &mut Report) -> Result<(), 
     let registry = Registry::of(account.query.state);
     for record in restrictions::standing(&account.query) {
         let Some(restriction) = registry.restriction(&record.restriction) else { continue };
+        if rests_on_unknown_group(account, &record) {
+            continue;
+        }
         let resource = account.resource(restriction.resource_type, &record.resource, short_name(&record.resource));
         let (operation, message) = (&record.operation, record.message.trim_end_matches('.'));
         let fix = match restriction.concerns {
@@ -35,6 +41,15 @@ pub(crate) fn examine(account: &Account<'_>, report: &mut Report) -> Result<(), 
         report.add(REFUSED.would_fail(resource, cause).symptom(symptom).fix(fix));
     }
     Ok(())
+}
+
+/// Whether AWS may accept a capacity provider after all, because its group exists outside the templates or has unknown settings.
+fn rests_on_unknown_group(account: &Account<'_>, record: &ToleratedRequest) -> bool {
+    match JudgedGroup::of(&account.query, record) {
+        Some(JudgedGroup::Missing(id)) => account.is_offline() || crate::is_placeholder(&id),
+        Some(JudgedGroup::Found(ids)) => ids.iter().any(|id| account.is_incomplete(id, Respect::Configuration)),
+        None => false,
+    }
 }
 
 /// The last part of an ARN or a URL. Other names may contain slashes.

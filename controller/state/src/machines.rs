@@ -1,15 +1,22 @@
-//! Instances that are one machine: several agents of one Docker engine, whose tasks would take the machine's ports from each
-//! other. Their attributes say so ([`SHARED_PORTS`], [`SHARED_HOST_PORTS`]).
+//! What attributes say about the machines of instances. A machine may exist only because a request has launched it ([`LAUNCHED`]).
+//! Several agents of one Docker engine are one machine, whose ports their tasks would take from each other ([`SHARED_PORTS`],
+//! [`SHARED_HOST_PORTS`]).
 
 use std::borrow::Cow;
 use std::sync::Arc;
 
+use drydock_model::arn::Scope;
+use drydock_model::error::{AwsError, Origin};
 use drydock_model::placement::{SHARED_HOST_PORTS, SHARED_PORTS};
 use drydock_model::resources::{Available, Needs, Ports};
 use drydock_proto::ecs::NetworkMode;
 
+use crate::command::{RegisterInstance, SCHEMA_FAIR_STORES};
 use crate::row::{DefinitionRow, InstanceRow};
 use crate::tables::State;
+
+/// The attribute of an agent that was started for a machine of ListMachines. Such an agent belongs to its EC2 instance, and ends with it.
+pub const LAUNCHED: &str = "drydock.launched";
 
 /// Whether a task's ports are its machine's own.
 #[must_use]
@@ -40,7 +47,28 @@ impl<'a> Machine<'a> {
     }
 }
 
+impl InstanceRow {
+    /// Whether its agent has the attribute [`LAUNCHED`].
+    pub(crate) fn is_launched(&self) -> bool {
+        self.info.attributes.contains_key(LAUNCHED)
+    }
+}
+
 impl State {
+    /// Refuses an agent that was still starting when its machine ended. After a reset, it would join the next cluster of the same name.
+    ///
+    /// # Errors
+    /// The agent has the attribute [`LAUNCHED`], and its EC2 instance doesn't exist.
+    pub fn check_machine(&self, scope: &Scope, register: &RegisterInstance) -> Result<(), AwsError> {
+        let id = &register.ec2_instance_id;
+        let is_launched = register.attributes.iter().any(|attribute| attribute.name() == LAUNCHED);
+        let exists = || self.ask(|service| service.zone_of_instance(self, scope, id)).is_some();
+        if is_launched && self.schema() >= SCHEMA_FAIR_STORES && !exists() {
+            return Err(AwsError::client(Origin::missing(id), format!("The EC2 instance {id} has been terminated.")));
+        }
+        Ok(())
+    }
+
     /// The other instances of an instance's machine.
     pub fn neighbours<'a>(&'a self, row: &'a InstanceRow) -> impl Iterator<Item = &'a Arc<InstanceRow>> {
         let own = Machine::of(row);

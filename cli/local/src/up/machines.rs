@@ -1,4 +1,4 @@
-//! The machines of Auto Scaling groups and Managed Instances, an agent each. The cluster says which there should be;
+//! The machines of Auto Scaling groups, Managed Instances and RunInstances, an agent each. The cluster says which there should be;
 //! this starts and ends them, and tells it.
 
 use std::collections::BTreeSet;
@@ -10,12 +10,14 @@ use drydock_client::client::{Client, Kind};
 use drydock_client::failure::Failure;
 use drydock_ec2::proto::machines::{ListMachinesRequest, ListMachinesResponse, Machine, ReportMachinesRequest};
 use drydock_node_agent::leftovers;
+use drydock_state::machines::LAUNCHED;
 use serde_json::json;
 
 use super::children::Children;
 use super::console::Console;
+use super::supervise::Supervised;
 
-/// Agents of all groups. Further machines stay Pending.
+/// Agents of all machines. Further machines wait.
 const AGENTS_MAX: usize = 64;
 /// For which the controllers are waited for: the next look asks again.
 const PATIENCE: Duration = Duration::from_secs(1);
@@ -27,6 +29,8 @@ pub struct Machines {
     known: BTreeSet<String>,
     /// The managed instances of earlier runs. Their daemons have stopped, and start only on new instances, so they are replaced.
     retired: BTreeSet<String>,
+    /// The stopped instances of which the cluster doesn't know yet that their agents have ended. One that is started again waits for that.
+    stopping: BTreeSet<String>,
     /// The last trouble that was told; it is told once.
     told: String,
     /// Whether a request failed during the last look.
@@ -41,7 +45,7 @@ impl Machines {
         let names =
             entries.filter(|entry| entry.path().is_dir()).filter_map(|entry| entry.file_name().into_string().ok());
         let known = names.filter(|name| is_id(name)).collect();
-        Self { known, retired: BTreeSet::new(), told: String::new(), has_failed: false }
+        Self { known, retired: BTreeSet::new(), stopping: BTreeSet::new(), told: String::new(), has_failed: false }
     }
 
     /// Whether a look is needed although the cluster hasn't changed: an agent may have ended, or something must be tried again.
@@ -80,8 +84,9 @@ impl Machines {
                 self.retired.insert(id.clone());
             }
         }
+        let stopped = self.stop_agents(children, all().filter(|machine| machine.is_stopped()));
         let mut ended = Vec::new();
-        for id in self.known.iter().filter(|id| !all().any(|one| one.instance_id == **id && self.should_run(one))) {
+        for id in self.known.iter().filter(|id| !all().any(|one| one.instance_id == **id && self.should_exist(one))) {
             match children.machines.get(id) {
                 Some(agent) if !agent.has_ended() => agent.ask_to_end(),
                 _ => ended.push(id.clone()),
@@ -93,12 +98,17 @@ impl Machines {
             let report = ReportMachinesRequest {
                 started: self.start_all(children, client, listed, console),
                 ended: ended.clone(),
+                stopped: stopped.clone(),
             };
             if report != ReportMachinesRequest::default() {
                 is_told &= client.ask(Kind::Once, report).await.is_ok();
             }
         }
         self.has_failed = !is_told;
+        for id in stopped.into_iter().filter(|_| is_told) {
+            children.machines.remove(&id);
+            self.stopping.remove(&id);
+        }
         // Its folder goes last: until then another run would report it again.
         for id in ended.into_iter().filter(|_| is_told) {
             forget(children.folder(), &id, docker).await;
@@ -106,6 +116,22 @@ impl Machines {
             self.known.remove(&id);
             console.line(&format!("{id} has left its cluster"));
         }
+    }
+
+    /// Asks the agents of stopped instances to end, and returns those that have. Their folders stay, so that they come back as the same
+    /// container instances.
+    fn stop_agents<'a>(&mut self, children: &Children, stopped: impl Iterator<Item = &'a Machine>) -> Vec<String> {
+        for machine in stopped {
+            if let Some(agent) = children.machines.get(&machine.instance_id) {
+                agent.ask_to_end();
+                self.stopping.insert(machine.instance_id.clone());
+            }
+        }
+        self.stopping
+            .iter()
+            .filter(|id| children.machines.get(*id).is_none_or(Supervised::has_ended))
+            .cloned()
+            .collect()
     }
 
     /// Starts the agents of a region's machines; gives those of which nobody has said yet that they run.
@@ -130,7 +156,7 @@ impl Machines {
         started
     }
 
-    fn should_run(&self, machine: &Machine) -> bool {
+    fn should_exist(&self, machine: &Machine) -> bool {
         !machine.cluster.is_empty() && !self.retired.contains(&machine.instance_id)
     }
 
@@ -143,11 +169,11 @@ impl Machines {
         console: &Console,
     ) -> Result<(), Failure> {
         let id = &machine.instance_id;
-        if !self.should_run(machine) || children.machines.contains_key(id) {
+        if !self.should_exist(machine) || machine.is_stopped() || children.machines.contains_key(id) {
             return Ok(());
         }
         if children.machines.len() >= AGENTS_MAX {
-            return Err(Failure::Other(format!("all groups together can have {AGENTS_MAX} agents")));
+            return Err(Failure::Other(format!("at most {AGENTS_MAX} machines can run at once")));
         }
         let mut config = children.agent_config(id, &machine.availability_zone);
         for (name, value) in [
@@ -166,6 +192,7 @@ impl Machines {
         for (name, value) in &machine.attributes {
             config["attributes"][name] = json!(value);
         }
+        config["attributes"][LAUNCHED] = json!("true");
         let agent = children.start_agent_with(id, &config)?;
         children.machines.insert(id.clone(), agent);
         self.known.insert(id.clone());
@@ -175,6 +202,9 @@ impl Machines {
 }
 
 fn title(machine: &Machine) -> String {
+    if machine.group.is_empty() {
+        return format!("the EC2 instance {}", machine.instance_id);
+    }
     let owner = if machine.is_managed() { "capacity provider" } else { "Auto Scaling group" };
     format!("{} of the {owner} {}", machine.instance_id, machine.group)
 }

@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use super::first_deployment;
 use crate::{Account, FindingResource, Unreadable, is_placeholder};
 
-/// Types whose instances may join a cluster, although Drydock doesn't launch them.
+/// Types whose instances may join a cluster, but belong to no group whose settings are read here.
 const OTHER_LAUNCHERS: [&str; 4] =
     ["AWS::CloudFormation::Stack", "AWS::EC2::EC2Fleet", "AWS::EC2::Instance", "AWS::EC2::SpotFleet"];
 

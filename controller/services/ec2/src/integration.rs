@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 
-use drydock_kit::{Apply, AwsError, ClockShift, Integration, Query, SCHEMA_STRICTER, Scope, State, table};
+use drydock_kit::{
+    Apply, AwsError, ClockShift, Integration, Query, SCHEMA_FAIR_STORES, SCHEMA_STRICTER, Scope, State, table,
+};
 use drydock_state::Event;
 use drydock_state::network::MadeWithRules;
 use drydock_state::query::component::{Category, Component};
@@ -54,12 +56,20 @@ impl Integration for Ec2 {
     }
 
     fn least_instances(&self, state: &State, scope: &Scope, group: &str) -> Option<u32> {
-        let found = Group::all(&records(state, scope, state.now(), 0)).into_iter().find(|one| one.is_called(group))?;
+        let found = Group::called(&records(state, scope, state.now(), 0), group)?;
         Some(u32::try_from(found.least()).unwrap_or(u32::MAX))
     }
 
     fn zone_of_instance(&self, state: &State, scope: &Scope, id: &str) -> Option<String> {
-        recorded::zone_of_instance(state, scope, id)
+        let zone = recorded::zone_of_instance(state, scope, id);
+        if zone.is_some() || state.schema() < SCHEMA_FAIR_STORES {
+            return zone;
+        }
+        managed::reads::zone_of_machine(state, scope, id).or_else(|| {
+            let groups = Group::all(&records(state, scope, state.now(), 0));
+            let mut machines = groups.into_iter().flat_map(|group| group.fleet.machines);
+            machines.find(|machine| machine.id == id).map(|machine| machine.zone)
+        })
     }
 
     fn elastic_ip(&self, state: &State, scope: &Scope, allocation: &str) -> Option<String> {

@@ -1,6 +1,6 @@
 //! EC2's network, which is the one that tasks and load balancers are in: VPCs with their subnets, security groups, gateways and routes.
 //! What is there from the start, and what `drydock names` describes, is read from the state. What is made here is documents under their
-//! ids, of which [`for_tasks`] says what tasks feel. Instances and other resources that are only recorded are in [`recorded`], and
+//! ids, of which [`for_tasks`] says what tasks feel. Instances, and resources that are only recorded, are in [`recorded`], and
 //! Auto Scaling groups are in [`autoscaling`]. The fleets of ECS Managed Instances are in [`managed`].
 
 mod acl_entries;
@@ -51,6 +51,7 @@ pub mod proto {
 
 use acl_entries::*;
 use addresses::*;
+pub use autoscaling::restrictions::JudgedGroup;
 pub use autoscaling::settings::{LaunchSettings, launch_settings};
 use drydock_kit::Origin::{self, Aws, Gap};
 use drydock_kit::{
@@ -125,7 +126,12 @@ pub static SERVICE: Service = Service {
         resource_types::compute::TYPES,
         resource_types::connections::TYPES,
     ],
-    restrictions: &[&policy_rules::ENDPOINT],
+    restrictions: &[
+        &policy_rules::ENDPOINT,
+        &autoscaling::restrictions::MISSING_GROUP,
+        &autoscaling::restrictions::UNPROTECTED_GROUP,
+    ],
+    described: recorded::agents::DESCRIBED,
     stored: stored::KINDS,
     taggable: tagged::TAGGABLE,
     authorization: authorization::APIS,

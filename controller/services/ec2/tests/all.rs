@@ -3,9 +3,11 @@
 
 mod auto_scaling;
 mod groups;
+mod instances;
 mod lists;
 mod lookups;
 mod network;
+mod providers;
 mod published;
 mod resources;
 

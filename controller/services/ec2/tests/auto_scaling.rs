@@ -7,7 +7,9 @@ use drydock_ec2::proto::machines::{ListMachinesRequest, ListMachinesResponse, Ma
 use drydock_model::capacity::Serves;
 use drydock_model::resources::Available;
 use drydock_model::status::InstanceStatus;
+use drydock_proto::ecs::Attribute;
 use drydock_state::command::RegisterInstance;
+use drydock_state::machines::LAUNCHED;
 use drydock_state::row::InstanceRow;
 use drydock_state::{Command, Outcome};
 use drydock_world::script::{check_replay, step};
@@ -29,7 +31,7 @@ fn pool(more: &Value) -> Value {
 }
 
 /// With a group of two machines, whose user data is this.
-fn world(user_data: &str) -> World {
+pub(crate) fn world(user_data: &str) -> World {
     world_of_schema(drydock_state::command::SCHEMA, user_data.as_bytes())
 }
 
@@ -45,35 +47,41 @@ fn world_of_schema(schema: u32, user_data: &[u8]) -> World {
     world
 }
 
-fn list(world: &mut World) -> ListMachinesResponse {
+pub(crate) fn list(world: &mut World) -> ListMachinesResponse {
     world.call(&ListMachinesRequest {}).unwrap()
 }
 
-fn instance(world: &World, id: &str) -> Arc<InstanceRow> {
+pub(crate) fn instance(world: &World, id: &str) -> Arc<InstanceRow> {
     Arc::clone(world.state.instance(world.instance(id)).unwrap())
 }
 
+/// What the agent that `drydock up` starts for a machine says of itself.
+pub(crate) fn registration(machine: &Machine) -> RegisterInstance {
+    let mark = Attribute { name: Some(LAUNCHED.to_owned()), value: Some("true".to_owned()), ..Attribute::default() };
+    RegisterInstance {
+        cluster: machine.cluster.clone(),
+        token: machine.instance_id.clone(),
+        capacity: Available { cpu: machine.cpu, memory_mib: machine.memory_mib, ..Default::default() },
+        attributes: vec![mark],
+        ec2_instance_id: machine.instance_id.clone(),
+        agent_version: String::new(),
+        docker_version: String::new(),
+        runtime: "simulated".into(),
+        tags: Vec::new(),
+        serves: Serves::default(),
+        capacity_provider: String::new(),
+    }
+}
+
 /// What the leader and `drydock up` do, until nothing is due. Gives the machines.
-fn keep(world: &mut World) -> Vec<Machine> {
+pub(crate) fn keep(world: &mut World) -> Vec<Machine> {
     for _ in 0..10 {
         world.run_timers();
         let ListMachinesResponse { machines, .. } = list(world);
         for machine in machines.iter().filter(|machine| !machine.cluster.is_empty()) {
-            let registration = RegisterInstance {
-                cluster: machine.cluster.clone(),
-                token: machine.instance_id.clone(),
-                capacity: Available { cpu: machine.cpu, memory_mib: machine.memory_mib, ..Default::default() },
-                attributes: Vec::new(),
-                ec2_instance_id: machine.instance_id.clone(),
-                agent_version: String::new(),
-                docker_version: String::new(),
-                runtime: "simulated".into(),
-                tags: Vec::new(),
-                serves: Serves::default(),
-                capacity_provider: String::new(),
-            };
             if !world.instances.contains_key(&machine.instance_id) {
-                let Outcome::Instance(row) = world.apply(Command::RegisterInstance(Box::new(registration))) else {
+                let Outcome::Instance(row) = world.apply(Command::RegisterInstance(Box::new(registration(machine))))
+                else {
                     panic!()
                 };
                 world.instances.insert(machine.instance_id.clone(), row.key);
@@ -83,7 +91,8 @@ fn keep(world: &mut World) -> Vec<Machine> {
         let ended =
             world.instances.keys().filter(is_there).filter(|id| machines.iter().all(|one| one.instance_id != **id));
         let started = machines.iter().filter(|machine| machine.is_pending).map(|machine| machine.instance_id.clone());
-        let report = ReportMachinesRequest { started: started.collect(), ended: ended.cloned().collect() };
+        let report =
+            ReportMachinesRequest { started: started.collect(), ended: ended.cloned().collect(), stopped: Vec::new() };
         if report == ReportMachinesRequest::default() && !list(world).wants_report {
             return machines;
         }
@@ -136,6 +145,34 @@ fn machines_join_the_cluster_of_their_user_data_and_the_provider_of_their_group(
     assert_eq!(keep(w), []);
     assert!(w.instances.keys().all(|id| instance(w, id).status == InstanceStatus::Inactive));
     check_replay(w);
+}
+
+#[test]
+fn a_reset_ends_the_machines_of_groups_with_their_cluster_and_provider() {
+    for is_group_deleted in [false, true] {
+        let w = &mut world("ECS_CLUSTER=shop");
+        w.cluster("shop");
+        w.cluster("default");
+        w.join("own", Available { cpu: 1_024, memory_mib: 1_024, ..Default::default() }, "eu-west-1a");
+        let own = w.instances.remove("own").unwrap();
+        let provider = json!({ "name": "mine", "autoScalingGroupProvider": { "autoScalingGroupArn": "pool" } });
+        done(w, "ecs:CreateCapacityProvider", provider);
+        let late = registration(&keep(w)[0]);
+        assert_eq!(w.state.check_machine(&w.scope, &late), Ok(()));
+        if is_group_deleted {
+            done(w, "autoscaling:DeleteAutoScalingGroup", pool(&json!({ "ForceDelete": true })));
+        }
+
+        w.apply(Command::Reset);
+        assert_eq!(w.state.all_instances().map(|row| row.key).collect::<Vec<_>>(), [own]);
+        assert_eq!(done(w, "ecs:ListClusters", json!({}))["clusterArns"].as_array().unwrap().len(), 1);
+        let described = done(w, "ecs:DescribeCapacityProviders", json!({ "capacityProviders": ["mine"] }));
+        assert_eq!(described["failures"][0]["reason"], "MISSING");
+        assert_eq!(list(w).machines, []);
+        assert!(w.state.check_machine(&w.scope, &late).is_err());
+        assert_eq!(w.state.check_machine(&w.scope, &RegisterInstance { attributes: Vec::new(), ..late }), Ok(()));
+        check_replay(w);
+    }
 }
 
 #[test]

@@ -9,15 +9,16 @@ use drydock_proto::ecs;
 
 use super::cluster::settings;
 use super::{Answer, Apply};
+use crate::command::SCHEMA_FAIR_STORES;
 use crate::key::{CapacityProviderKey, Key};
 use crate::outcome::Outcome;
 use crate::row::{ClusterRow, InstanceInfo, InstanceRow};
 use crate::tables::State;
 
 impl Apply<'_> {
-    /// Keeps the container instances that have agents, with nothing on them, and what they are in: their clusters, as if
-    /// new, and their capacity providers. Numbers go on where they were, so that no key is ever given twice; revisions of
-    /// task definitions begin at 1 again.
+    /// Keeps the container instances whose agents no request has started, with nothing on them, and what they are in: their clusters,
+    /// as if new, and their capacity providers. Numbers go on where they were, so that no key is ever given twice; revisions
+    /// of task definitions begin at 1 again.
     pub(super) fn reset(&mut self) -> Answer {
         let old = std::mem::take(self.state);
         self.state.attached = old.attached;
@@ -36,8 +37,9 @@ impl Apply<'_> {
             self.state.documents.put(Arc::clone(row));
         }
         let kept = old.all_instances().filter(|row| row.status != InstanceStatus::Inactive);
-        // Managed instances end with their provider.
-        let kept: Vec<_> = kept.filter(|row| !row.is_registered_by_api() && !row.is_managed()).cloned().collect();
+        // The machines that requests have launched end with their provider, their group or their EC2 instance.
+        let ends = |row: &InstanceRow| row.is_managed() || (row.is_launched() && self.schema >= SCHEMA_FAIR_STORES);
+        let kept: Vec<_> = kept.filter(|row| !row.is_registered_by_api() && !ends(row)).cloned().collect();
         let clusters: BTreeSet<_> = kept.iter().map(|row| row.key.cluster).collect();
         for id in clusters {
             let Some(cluster) = old.cluster(id) else { continue };

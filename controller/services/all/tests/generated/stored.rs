@@ -60,7 +60,7 @@ const UNLISTED: &[(&str, &[&str], &str)] = &[
     ("dynamodb", &["Contributor Insights setting"], NO_FINDING),
     ("dynamodb", &["resource policy"], POLICY),
     ("ec2", &["DHCP options", "DHCP options of a VPC", "VPN gateway", "customer gateway"], NO_FINDING),
-    ("ec2", &["capacity reservation", "instance", "placement group", "volume of an instance"], NO_FINDING),
+    ("ec2", &["capacity reservation", "placement group", "volume of an instance"], NO_FINDING),
     ("ec2", &["key pair"], INERT),
     ("ec2", &["transit gateway"], THROUGH_OWNER),
     ("ecr", &["registry policy"], NO_FINDING),

@@ -134,7 +134,7 @@ impl Cloud {
         for machine in self.world.call(&ListMachinesRequest {}).unwrap().machines {
             self.launched.insert(machine.instance_id.clone());
             if machine.is_pending && self.starts_machines {
-                let report = ReportMachinesRequest { started: vec![machine.instance_id.clone()], ended: Vec::new() };
+                let report = ReportMachinesRequest { started: vec![machine.instance_id.clone()], ..Default::default() };
                 self.world.call(&report).unwrap();
                 if self.registers_agents {
                     self.register(&machine);

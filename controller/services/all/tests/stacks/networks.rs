@@ -27,6 +27,30 @@ Resources:
 }
 
 #[test]
+fn an_instance_joins_its_cluster_and_a_bastion_is_only_recorded() {
+    let template = "
+Resources:
+  Cluster: { Type: AWS::ECS::Cluster, Properties: { ClusterName: shop } }
+  Vpc: { Type: AWS::EC2::VPC, Properties: { CidrBlock: 10.0.0.0/16 } }
+  Subnet: { Type: AWS::EC2::Subnet, Properties: { VpcId: !Ref Vpc, CidrBlock: 10.0.0.0/24 } }
+  Bastion: { Type: AWS::EC2::Instance, Properties: { ImageId: ami-1, SubnetId: !Ref Subnet } }
+  Host:
+    Type: AWS::EC2::Instance
+    Metadata:
+      AWS::CloudFormation::Init:
+        config: { commands: { join: { command: !Sub 'echo ECS_CLUSTER=${Cluster} >> /etc/ecs/ecs.config' } } }
+    Properties: { ImageId: ami-1, SubnetId: !Ref Subnet, UserData: !Base64 /opt/aws/bin/cfn-init --resource Host }
+";
+    let mut cloud = Cloud::new();
+    cloud.run("CreateStack", Cloud::request("hosts", template, &[]));
+    let events = cloud.events(&json!("hosts"));
+    let machines = drydock_world::done(&mut cloud.world, "machines:ListMachines", json!({}))["machines"].take();
+    assert_eq!((&machines[0]["cluster"], machines.get(1)), (&json!("shop"), None), "{events:#?}");
+    let noted = events.iter().filter(|event| event.contains("Recorded only"));
+    assert_eq!(noted.filter_map(|event| event.split(' ').next()).collect::<Vec<_>>(), ["Bastion"]);
+}
+
+#[test]
 fn a_dual_stack_load_balancer_needs_subnets_with_ipv6() {
     let template = "
 Resources:

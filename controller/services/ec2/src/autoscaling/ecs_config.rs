@@ -8,7 +8,7 @@ use drydock_kit::table::{Extra, Operation};
 use drydock_kit::{SCHEMA_KEPT_DATA, refused};
 use serde_json::{Value, json};
 
-/// The field in which a stack gives a group, a launch template or a launch configuration the lines from its metadata.
+/// The field in which a stack gives an instance, a group, a launch template or a launch configuration the lines from its metadata.
 pub(crate) const FIELD: &str = "EcsConfig";
 const CLUSTER: &str = "ECS_CLUSTER=";
 const ATTRIBUTES: &str = "ECS_INSTANCE_ATTRIBUTES=";

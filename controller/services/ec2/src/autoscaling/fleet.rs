@@ -19,7 +19,7 @@ use super::launch::{self, Launch};
 use super::refreshes::Refresh;
 
 /// Machines of a group: each may be a process. A group that wants more stays short, and its activities say so.
-pub(super) const MACHINES_MAX: usize = 64;
+pub(crate) const MACHINES_MAX: usize = 64;
 /// How long a machine that is to go waits for its tasks to move. Then they end with it.
 const DRAIN_MS: Millis = 15 * 60 * 1_000;
 /// The member of a group's record that has its [`Fleet`].
@@ -128,6 +128,16 @@ impl Group {
         name == self.name() || name == text(&self.members, "AutoScalingGroupARN")
     }
 
+    /// The group with this name or ARN.
+    pub(crate) fn called(records: &Records<'_>, name: &str) -> Option<Self> {
+        Self::all(records).into_iter().find(|group| group.is_called(name))
+    }
+
+    /// Whether its new machines are protected from scale-in.
+    pub(super) fn protects_machines(&self) -> bool {
+        self.members.get("NewInstancesProtectedFromScaleIn") == Some(&Value::Bool(true))
+    }
+
     /// The capacity provider that it is of.
     pub(crate) fn provider<'a>(&self, records: &Records<'a>) -> Option<&'a Arc<CapacityProviderRow>> {
         let mut all = records.state.capacity_providers(records.state.scope_id(records.scope)?, None);
@@ -233,7 +243,7 @@ impl Group {
                 phase: if launch.agent.is_some() { Phase::Pending } else { Phase::InService },
                 launch,
                 since: records.now,
-                is_protected: self.members.get("NewInstancesProtectedFromScaleIn") == Some(&Value::Bool(true)),
+                is_protected: self.protects_machines(),
             };
             self.fleet.machines.push(machine);
         }
@@ -242,9 +252,7 @@ impl Group {
 
 /// The cluster that a machine's agent joins, where it is there.
 pub(crate) fn cluster_of<'a>(records: &Records<'a>, machine: &Machine) -> Option<&'a Arc<ClusterRow>> {
-    let name = &machine.launch.agent.as_ref()?.cluster;
-    let mut all = records.state.clusters(records.state.scope_id(records.scope)?, None);
-    all.find(|row| *row.name == **name && row.status == drydock_model::status::ClusterStatus::Active)
+    machine.launch.agent.as_ref()?.cluster_in(records)
 }
 
 /// A machine's container instance, once it has joined.

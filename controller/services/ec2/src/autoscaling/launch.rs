@@ -2,6 +2,7 @@
 //! read, never run.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -10,7 +11,9 @@ use drydock_kit::Origin::Aws;
 use drydock_kit::table::rows::set;
 use drydock_kit::table::template::{at, items, number, text};
 use drydock_kit::table::{Members, Records};
+use drydock_model::status::ClusterStatus;
 use drydock_state::command::{SCHEMA_KEPT_DATA, SCHEMA_STRICTER};
+use drydock_state::row::ClusterRow;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -42,6 +45,14 @@ pub(crate) struct Launch {
 pub(crate) struct Agent {
     pub(crate) cluster: String,
     pub(crate) attributes: BTreeMap<String, String>,
+}
+
+impl Agent {
+    /// The cluster that the agent joins, if it exists.
+    pub(super) fn cluster_in<'a>(&self, records: &Records<'a>) -> Option<&'a Arc<ClusterRow>> {
+        let row = records.state.cluster_by_name(records.state.scope_id(records.scope)?, &self.cluster)?;
+        (row.status == ClusterStatus::Active).then_some(row)
+    }
 }
 
 /// A group's launch template, by itself or in its policy for mixed instances.
@@ -91,20 +102,7 @@ pub(super) fn next(records: &Records<'_>, group: &Members, missing: u64) -> Resu
     let instance_type = named.into_iter().find(|name| !name.is_empty()).unwrap_or(INSTANCE_TYPE);
     let (vcpus, memory_mib) = size(instance_type);
     let image = text(&version, "LaunchTemplateData.ImageId");
-    let user_data = STANDARD.decode(text(&version, "LaunchTemplateData.UserData")).unwrap_or_default();
-    let is_unpacked = records.state.schema() >= SCHEMA_STRICTER;
-    let mut user_data =
-        if is_unpacked { user_data::text(&user_data) } else { String::from_utf8_lossy(&user_data).into_owned() };
-    if records.state.schema() >= SCHEMA_KEPT_DATA {
-        let data = version.get("LaunchTemplateData").and_then(Value::as_object).unwrap_or(&nothing);
-        // Metadata takes effect only if the user data runs cfn-init.
-        if user_data.contains("cfn-init") {
-            for source in [group, &version, data] {
-                user_data.extend(["\n", text(source, ecs_config::FIELD)]);
-            }
-        }
-        user_data = format!("{user_data}\n{}", ecs_config::implied_by(&user_data));
-    }
+    let data = version.get("LaunchTemplateData").and_then(Value::as_object).unwrap_or(&nothing);
     Ok(Launch {
         template_id: text(&version, "LaunchTemplateId").to_owned(),
         template_name: text(&version, "LaunchTemplateName").to_owned(),
@@ -116,8 +114,26 @@ pub(super) fn next(records: &Records<'_>, group: &Members, missing: u64) -> Resu
             "memory-mib" => Some(memory_mib.into()),
             _ => weight(choice),
         },
-        agent: agent(&user_data, is_optimized_for_ecs(records.state, records.scope, image)),
+        agent: agent_of(records, image, text(data, "UserData"), &[group, &version, data]),
     })
+}
+
+/// The agent of a machine with this image and this user data in base64. `sources` may have the lines of a stack's metadata.
+pub(crate) fn agent_of(records: &Records<'_>, image: &str, encoded: &str, sources: &[&Members]) -> Option<Agent> {
+    let user_data = STANDARD.decode(encoded).unwrap_or_default();
+    let is_unpacked = records.state.schema() >= SCHEMA_STRICTER;
+    let mut user_data =
+        if is_unpacked { user_data::text(&user_data) } else { String::from_utf8_lossy(&user_data).into_owned() };
+    if records.state.schema() >= SCHEMA_KEPT_DATA {
+        // Metadata takes effect only if the user data runs cfn-init.
+        if user_data.contains("cfn-init") {
+            for source in sources {
+                user_data.extend(["\n", text(source, ecs_config::FIELD)]);
+            }
+        }
+        user_data = format!("{user_data}\n{}", ecs_config::implied_by(&user_data));
+    }
+    agent(&user_data, is_optimized_for_ecs(records.state, records.scope, image))
 }
 
 fn agent(user_data: &str, is_in_image: bool) -> Option<Agent> {

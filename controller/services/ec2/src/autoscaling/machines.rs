@@ -1,16 +1,17 @@
-//! Between Auto Scaling groups, ECS and whoever starts machines: which there should be, and what their container instances feel of it.
+//! Between EC2, ECS and whoever starts machines: which there should be, and what their container instances feel of it.
 
 use std::sync::Arc;
 
 use drydock_kit::table::{Records, make};
-use drydock_kit::{Apply, AwsError, Millis, Next, Query, Rpc, Scope, Timer, operations, table};
+use drydock_kit::{Apply, AwsError, Millis, Next, Query, Rpc, SCHEMA_FAIR_STORES, Scope, Timer, operations, table};
 use drydock_model::ids;
 use drydock_model::status::InstanceStatus;
 use drydock_proto::ecs::DeregisterContainerInstanceRequest;
 use drydock_state::Fail;
-use drydock_state::row::{InstanceInfo, InstanceRow};
+use drydock_state::row::{ClusterRow, InstanceInfo, InstanceRow};
 
-use super::fleet::{Group, Phase, cluster_of, instance_of};
+use super::fleet::{Group, Phase, instance_of};
+use super::launch::Agent;
 use super::{instances, records};
 use crate::managed;
 use crate::managed::reads::describe_managed_fleet;
@@ -18,7 +19,7 @@ use crate::proto::machines;
 use crate::proto::machines::{
     ListMachinesRequest, ListMachinesResponse, Machine, ReportMachinesRequest, ReportMachinesResponse,
 };
-use crate::recorded::InstanceType;
+use crate::recorded::{InstanceType, agents};
 
 pub(crate) const OPERATIONS: &[Rpc] = crate::proto::machines_operations!(operations!);
 
@@ -56,6 +57,41 @@ fn behind(records: &Records<'_>, group: &Group) -> Vec<InstanceRow> {
     changed.collect()
 }
 
+/// The facts of an EC2 instance that its agent tells ECS.
+pub(crate) struct Host<'a> {
+    pub(crate) id: &'a str,
+    pub(crate) zone: &'a str,
+    pub(crate) instance_type: &'a str,
+    pub(crate) image: &'a str,
+    pub(crate) subnet: Option<&'a str>,
+}
+
+impl Host<'_> {
+    /// The instance as ListMachines has it.
+    pub(crate) fn with_agent(&self, records: &Records<'_>, agent: &Agent) -> Machine {
+        let InstanceType { vcpus, memory_mib, architecture, .. } = InstanceType::named(self.instance_type);
+        let mut attributes = agent.attributes.clone();
+        attributes.insert("ecs.cpu-architecture".to_owned(), architecture.to_owned());
+        if self.image.starts_with("ami-") {
+            attributes.insert("ecs.ami-id".to_owned(), self.image.to_owned());
+        }
+        if let Some(subnet) = self.subnet {
+            attributes.insert("ecs.subnet-id".to_owned(), subnet.to_owned());
+            attributes.insert("ecs.vpc-id".to_owned(), records.state.vpc_of(subnet));
+        }
+        Machine {
+            instance_id: self.id.to_owned(),
+            availability_zone: self.zone.to_owned(),
+            instance_type: self.instance_type.to_owned(),
+            cpu: vcpus * 1_024,
+            memory_mib,
+            cluster: agent.cluster_in(records).map(|row| row.name.to_string()).unwrap_or_default(),
+            attributes,
+            ..Machine::default()
+        }
+    }
+}
+
 fn list_machines(query: &Query<'_>, _: &ListMachinesRequest) -> Result<ListMachinesResponse, AwsError> {
     let records = records(query.state, query.scope, query.now, 0);
     let mut answer = ListMachinesResponse::default();
@@ -66,37 +102,28 @@ fn list_machines(query: &Query<'_>, _: &ListMachinesRequest) -> Result<ListMachi
         clusters.any(|row| query.state.cluster_counts(row.id).registered_instances > 0)
             || !Group::all(&self::records(query.state, scope, query.now, 0)).is_empty()
             || !managed::reads::machines(query.state, scope).is_empty()
+            || !agents::machines(query.state, scope).is_empty()
     };
     answer.other_regions = others.filter(has_machines).map(|scope| scope.region.clone()).collect();
     for group in Group::all(&records) {
         answer.wants_report |= is_due(&records, &group);
         for machine in &group.fleet.machines {
             let Some(agent) = &machine.launch.agent else { continue };
-            let InstanceType { vcpus, memory_mib, architecture, .. } =
-                InstanceType::named(&machine.launch.instance_type);
-            let mut attributes = agent.attributes.clone();
-            attributes.insert("ecs.cpu-architecture".to_owned(), architecture.to_owned());
-            if machine.launch.image.starts_with("ami-") {
-                attributes.insert("ecs.ami-id".to_owned(), machine.launch.image.clone());
-            }
-            if let Some(subnet) = instances::subnet_of(&records, &group, machine) {
-                attributes.insert("ecs.subnet-id".to_owned(), subnet.to_owned());
-                attributes.insert("ecs.vpc-id".to_owned(), query.state.vpc_of(subnet));
-            }
+            let host = Host {
+                id: &machine.id,
+                zone: &machine.zone,
+                instance_type: &machine.launch.instance_type,
+                image: &machine.launch.image,
+                subnet: instances::subnet_of(&records, &group, machine),
+            };
             answer.machines.push(Machine {
-                instance_id: machine.id.clone(),
                 group: group.name().to_owned(),
-                availability_zone: machine.zone.clone(),
-                instance_type: machine.launch.instance_type.clone(),
-                cpu: vcpus * 1_024,
-                memory_mib,
-                cluster: cluster_of(&records, machine).map(|row| row.name.to_string()).unwrap_or_default(),
-                attributes,
                 is_pending: machine.phase == Phase::Pending,
-                ..Machine::default()
+                ..host.with_agent(&records, agent)
             });
         }
     }
+    answer.machines.extend(agents::machines(query.state, query.scope));
     answer.machines.extend(managed::reads::machines(query.state, query.scope));
     Ok(answer)
 }
@@ -115,6 +142,7 @@ fn report_machines(apply: &mut Apply<'_>, request: &ReportMachinesRequest) -> Re
     make(apply, apply.scope, changes);
     managed::writes::note_started(apply, &request.started);
     tell_ecs(apply, &request.ended)?;
+    give_up_tasks(apply, &request.stopped)?;
     Ok(ReportMachinesResponse {})
 }
 
@@ -128,21 +156,44 @@ fn tell_ecs(apply: &mut Apply<'_>, ended: &[String]) -> Result<(), Fail> {
     deregister(apply, ended)
 }
 
-/// Deregisters the container instances of machines that have ended. It can halt, but never refuses.
-pub(crate) fn deregister(apply: &mut Apply<'_>, ended: &[String]) -> Result<(), Fail> {
+/// The region's container instances on these machines, each with its cluster.
+fn instances_on(apply: &Apply<'_>, ids: &[String]) -> Vec<(Arc<ClusterRow>, Arc<InstanceRow>)> {
     let state = &*apply.state;
     let clusters = state.scope_id(apply.scope).into_iter().flat_map(|scope| state.clusters(scope, None));
     let all = clusters
-        .filter(|_| !ended.is_empty())
+        .filter(|_| !ids.is_empty())
         .flat_map(|cluster| state.instances(cluster.id).map(move |row| (cluster, row)));
-    let is_gone = |row: &InstanceRow| ended.iter().any(|id| row.info.ec2_instance_id.as_deref() == Some(id));
-    let gone = all.filter(|(_, row)| row.status != InstanceStatus::Inactive && is_gone(row));
-    let gone = gone.map(|(cluster, row)| DeregisterContainerInstanceRequest {
-        cluster: Some(cluster.name.to_string()),
-        container_instance: Some(row.key.to_string()),
-        force: Some(true),
-    });
-    for request in gone.collect::<Vec<_>>() {
+    let is_named = |row: &InstanceRow| ids.iter().any(|id| row.info.ec2_instance_id.as_deref() == Some(id));
+    let found = all.filter(|(_, row)| row.status != InstanceStatus::Inactive && is_named(row));
+    found.map(|(cluster, row)| (Arc::clone(cluster), Arc::clone(row))).collect()
+}
+
+/// The agent of a stopped machine can't report the end of its tasks, so nobody waits for it. It can halt, but never refuses.
+fn give_up_tasks(apply: &mut Apply<'_>, stopped: &[String]) -> Result<(), Fail> {
+    if apply.schema < SCHEMA_FAIR_STORES {
+        return Ok(());
+    }
+    for id in stopped {
+        for (_, row) in instances_on(apply, std::slice::from_ref(id)) {
+            if !row.agent_connected {
+                apply.follow_machine(InstanceRow { lost_at: Some(apply.now), ..(*row).clone() })?;
+            }
+            for task in apply.state.live_tasks_on(row.key).map(|task| task.key).collect::<Vec<_>>() {
+                apply.stop_daemon_task(task, &format!("Host EC2 (instance {id}) stopped."))?;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Deregisters the container instances of machines that have ended. It can halt, but never refuses.
+pub(crate) fn deregister(apply: &mut Apply<'_>, ended: &[String]) -> Result<(), Fail> {
+    for (cluster, row) in instances_on(apply, ended) {
+        let request = DeregisterContainerInstanceRequest {
+            cluster: Some(cluster.name.to_string()),
+            container_instance: Some(row.key.to_string()),
+            force: Some(true),
+        };
         if let Err(Fail::Halt(halt)) = apply.deregister_instance(&request) {
             return Err(halt.into());
         }

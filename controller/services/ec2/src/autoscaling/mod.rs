@@ -9,6 +9,7 @@ pub(crate) mod launch;
 mod listings;
 pub(crate) mod machines;
 mod refreshes;
+pub(crate) mod restrictions;
 pub(crate) mod settings;
 mod user_data;
 

@@ -29,6 +29,11 @@ pub(crate) fn provider_of_machine(state: &State, scope: &Scope, id: &str) -> Opt
     rest.is_empty().then(|| name.into())
 }
 
+pub(crate) fn zone_of_machine(state: &State, scope: &Scope, id: &str) -> Option<String> {
+    let fleet: ProviderFleet = state.document(scope, &provider_of_machine(state, scope, id)?)?;
+    fleet.machines.into_iter().find(|machine| machine.id == id).map(|machine| machine.zone)
+}
+
 /// The machines that should run in a region.
 pub(crate) fn machines(state: &State, scope: &Scope) -> Vec<Machine> {
     let mut machines = Vec::new();
@@ -45,6 +50,7 @@ pub(crate) fn machines(state: &State, scope: &Scope) -> Vec<Machine> {
             is_pending: machine.phase() == FleetPhase::Pending,
             is_managed: Some(true),
             gpus: Some(machine.gpus),
+            is_stopped: None,
         }));
     }
     machines

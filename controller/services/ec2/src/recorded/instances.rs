@@ -1,5 +1,5 @@
-//! Instances that only have to be there, such as a stack's bastion, with their volumes. No machine runs for them: container instances
-//! come from Auto Scaling groups.
+//! The instances of RunInstances, with their volumes. A machine runs only for those that have ECS's agent (see [`agents`]). The others,
+//! such as a stack's bastion, only have to be there.
 
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
@@ -17,7 +17,7 @@ use drydock_model::security_group::DEFAULT_GROUP;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::{Listing, Resource, answer, create, delete, describe, listed, no_trial, records, typed};
+use super::{Listing, Resource, agents, answer, create, delete, describe, listed, no_trial, records, typed};
 use crate::groups::{bare_groups, group};
 use crate::proto::ec2::{ResourceType, Subnet, Tag, TagSpecification};
 use crate::subnets::{subnet_of, subnets};
@@ -50,7 +50,9 @@ pub(super) const INSTANCE: Kind = Kind {
         "HibernationOptions": { "Configured": false }
     }"#,
     missing: ("InvalidInstanceID.NotFound", "The instance ID '{key}' does not exist"),
-    promises: "no machine runs, so the instance never joins a cluster or becomes a healthy target; its address isn't reserved",
+    acts: true,
+    promises: "an instance with ECS's agent [joins its cluster](../services/auto-scaling.md#instances-without-a-group). Any other \
+               instance is only recorded, and never becomes a healthy target. Addresses aren't reserved",
     ..Kind::PLAIN
 };
 
@@ -97,7 +99,7 @@ fn reservation(records: &Records<'_>, instances: &[Members]) -> Members {
 
 pub(super) fn run(records: &Records<'_>, given: &Members) -> Result<Decided, AwsError> {
     no_trial(given)?;
-    let (given, template_tags) = &expanded(records, given)?;
+    let Expanded { request: given, version, tags: template_tags } = &expanded(records, given)?;
     if let Some(member) = ["LaunchTemplate", "InstanceMarketOptions"].into_iter().find(|one| given.contains_key(*one)) {
         return Err(refused(
             Gap,
@@ -130,19 +132,28 @@ pub(super) fn run(records: &Records<'_>, given: &Members) -> Result<Decided, Aws
             }
             instances.push(instance);
         }
+        changes.extend(agents::add(records, given, version, &instances));
     }
     Ok((changes, reservation(records, &instances)))
 }
 
-/// A request with the settings of its launch template and the subnet of its interface, and the tags by which EC2 names the template.
-fn expanded(records: &Records<'_>, given: &Members) -> Result<(Members, Vec<Tag>), AwsError> {
-    let mut request = given.clone();
-    let mut tags = Vec::new();
+/// A request of RunInstances, with what it names.
+struct Expanded {
+    /// With the settings of its launch template and the subnet of its interface.
+    request: Members,
+    /// The version of its launch template, or nothing.
+    version: Members,
+    /// The tags by which EC2 names the template.
+    tags: Vec<Tag>,
+}
+
+fn expanded(records: &Records<'_>, given: &Members) -> Result<Expanded, AwsError> {
+    let (mut request, mut version, mut tags) = (given.clone(), Members::new(), Vec::new());
     if records.state.schema() < SCHEMA_KEPT_DATA {
-        return Ok((request, tags));
+        return Ok(Expanded { request, version, tags });
     }
     if let Some(Value::Object(specification)) = request.remove("LaunchTemplate") {
-        let version = super::version_of(records, &specification)?;
+        version = super::version_of(records, &specification)?;
         request = structure(&version, "LaunchTemplateData").into_iter().chain(request).collect();
         for (key, field) in [("id", "LaunchTemplateId"), ("version", "Version")] {
             tags.push(Tag {
@@ -160,7 +171,7 @@ fn expanded(records: &Records<'_>, given: &Members) -> Result<(Members, Vec<Tag>
         request.insert("PrivateIpAddress".to_owned(), interface.private_ip_address().into());
         request.insert(OWN_INTERFACE.to_owned(), interface.network_interface_id().into());
     }
-    Ok((request, tags))
+    Ok(Expanded { request, version, tags })
 }
 
 /// How many a request starts, unless that is too much.
@@ -520,6 +531,7 @@ pub(super) fn terminate(records: &Records<'_>, given: &Members) -> Result<Decide
         for device in items(&members, "BlockDeviceMappings") {
             changes.extend(delete(records, &VOLUME, answer("VolumeId", text(device, "Ebs.VolumeId")))?.0);
         }
+        changes.extend(agents::remove(records, &id));
         members.remove("BlockDeviceMappings");
         changes.push(Terminated { at: records.now, members }.put(&id));
     }

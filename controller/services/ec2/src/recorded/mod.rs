@@ -2,6 +2,7 @@
 //! so that CreateTags and DescribeTags know these things, too.
 
 mod account;
+pub(crate) mod agents;
 mod appliances;
 mod container_instances;
 mod endpoint_services;
@@ -154,7 +155,7 @@ const FIRST_OPERATIONS: &[Operation] = &[
         resources::RESERVATION.name,
         "",
     ),
-    Operation::new("RunInstances", Does::Decide(instances::run), instances::INSTANCE.name, ""),
+    with_ecs_config(Operation::new("RunInstances", Does::Decide(instances::run), instances::INSTANCE.name, "")),
     Operation::new("DescribeInstances", Does::Answer(instances::describe_instances), instances::INSTANCE.name, ""),
     Operation::new(
         "DescribeInstanceAttribute",

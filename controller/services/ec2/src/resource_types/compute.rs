@@ -2,12 +2,13 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use drydock_kit::Millis;
 use drydock_kit::resources::{ResourceType, Run, Step, Wave, items, text};
+use drydock_kit::{Millis, SCHEMA_FAIR_STORES};
 use serde_json::{Value, json};
 
 use super::{create, delete, retag};
 use crate::autoscaling::ecs_config;
+use crate::recorded::agents;
 
 /// The longest wait for a group's instances to go away.
 const TERMINATION_MAX_MS: Millis = 3_600_000;
@@ -26,8 +27,7 @@ pub(crate) const TYPES: &[ResourceType] = &super::EXCEPTIONS.with_types([
     .independent(&["SecurityGroups"])
     .defaults(|run| run.defaults_of("ec2:RunInstances", "", Value::Null))
     .replaced_by("BlockDeviceMappings IamInstanceProfile InstanceType SecurityGroupIds UserData")
-    .read(read_instance)
-    .recorded(),
+    .read(read_instance),
     ResourceType::new("AWS::EC2::KeyPair", put_key_pair, delete_key_pair).named("KeyName", 255).recorded(),
     ResourceType::new("AWS::EC2::PlacementGroup", put_placement_group, |run| {
         run.remove("ec2:DeletePlacementGroup", json!({ "GroupName": run.id() }))
@@ -133,6 +133,9 @@ fn put_instance(run: &Run<'_>) -> Step {
         let request = json!({ "InstanceId": run.id(), "SourceDestCheck": { "Value": run.get("SourceDestCheck") } });
         run.call("ec2:ModifyInstanceAttribute", request)?;
     }
+    if !agents::exists(run.query.state, run.query.scope, &run.id()) {
+        run.remark("Recorded only: this instance joins no ECS cluster, so it has no effect in Drydock.");
+    }
     Ok(())
 }
 
@@ -141,13 +144,18 @@ fn launch_request(run: &Run<'_>) -> Value {
     let zone = run.has("AvailabilityZone").then(|| run.request("AvailabilityZone", Value::Null));
     let fields = "BlockDeviceMappings ImageId InstanceType KeyName LaunchTemplate MetadataOptions SecurityGroupIds SecurityGroups SubnetId UserData";
     let interfaces = items(run.get("NetworkInterfaces")).first().map(|first| {
-let interface = json!({
+        let interface = json!({
             "DeviceIndex": 0, "SubnetId": first["SubnetId"], "Groups": first["GroupSet"],
             "NetworkInterfaceId": first["NetworkInterfaceId"], "AssociatePublicIpAddress": first["AssociatePublicIpAddress"],
         });
-[run.request("", interface)]
-});
-    let fixed = json!({ "MinCount": 1, "MaxCount": 1, "IamInstanceProfile": profile, "Placement": zone, "NetworkInterfaces": interfaces });
+        [run.request("", interface)]
+    });
+    // Controllers of earlier releases don't know this field of RunInstances.
+    let settings = init_settings(run).filter(|_| run.query.state.schema() >= SCHEMA_FAIR_STORES);
+    let fixed = json!({
+        "MinCount": 1, "MaxCount": 1, "IamInstanceProfile": profile, "Placement": zone, "NetworkInterfaces": interfaces,
+        ecs_config::FIELD: settings,
+    });
     run.request(fields, fixed)
 }
 

@@ -1,0 +1,132 @@
+//! What AWS requires of the Auto Scaling group of a capacity provider. Records have the provider's name.
+
+use std::sync::Arc;
+
+use drydock_kit::restrictions::ToleratedRequest;
+use drydock_kit::table::template::text;
+use drydock_kit::{AwsError, Concern, Origin, Premise, Query, Restriction};
+use drydock_model::requests::capacity_providers as requests;
+use drydock_model::status::InstanceStatus;
+use drydock_proto::ecs::{
+    AutoScalingGroupProvider, CreateCapacityProviderRequest, ManagedTerminationProtection,
+    UpdateCapacityProviderRequest,
+};
+use drydock_state::key::CapacityProviderKey;
+use drydock_state::row::CapacityProviderRow;
+use serde::Deserialize as _;
+use serde_json::Value;
+
+use super::fleet::Group;
+use super::records;
+
+const PROVIDER: &str = "AWS::ECS::CapacityProvider";
+
+pub(crate) static MISSING_GROUP: Restriction = Restriction {
+    name: "ecs-provider-group",
+    operations: &["ecs:CreateCapacityProvider"],
+    resource_type: PROVIDER,
+    resource: |query, request| created(query, request).map(|(name, _)| name),
+    judge: |query, request| match created(query, request) {
+        Some((_, settings)) if group_of(query, &settings).is_none() => Err(AwsError::client(
+            Origin::missing(settings.auto_scaling_group_arn()),
+            "The specified Auto Scaling group does not exist. Specify a valid Auto Scaling group and try again.",
+        )),
+        _ => Ok(()),
+    },
+    concerns: Concern::Setting,
+    // Agents with the setting `capacity_provider` stand for a group that was made up on purpose.
+    stands: |query, name| {
+        provider(query, name).is_some_and(|row| group_of(query, &row.group()).is_none() && !has_instances(query, row))
+    },
+};
+
+pub(crate) static UNPROTECTED_GROUP: Restriction = Restriction {
+    name: "ecs-provider-protection",
+    operations: &["ecs:CreateCapacityProvider", "ecs:UpdateCapacityProvider"],
+    resource_type: PROVIDER,
+    resource: |query, request| created_or_updated(query, request).map(|(name, _)| name),
+    judge: |query, request| {
+        created_or_updated(query, request).map_or(Ok(()), |(_, settings)| check_protection(query, &settings))
+    },
+    concerns: Concern::Setting,
+    stands: |query, name| provider(query, name).is_some_and(|row| check_protection(query, &row.group()).is_err()),
+};
+
+/// The Auto Scaling group on which a record of these restrictions rests.
+#[derive(Debug, Clone)]
+pub enum JudgedGroup {
+    /// No group has the provider's name or ARN of it.
+    Missing(String),
+    /// The group's name and its ARN.
+    Found([String; 2]),
+}
+
+impl JudgedGroup {
+    /// `None` for the record of another restriction.
+    #[must_use]
+    pub fn of(query: &Query<'_>, record: &ToleratedRequest) -> Option<Self> {
+        if ![MISSING_GROUP.name, UNPROTECTED_GROUP.name].contains(&record.restriction.as_str()) {
+            return None;
+        }
+        let settings = provider(query, &record.resource)?.group();
+        Some(match group_of(query, &settings) {
+            Some(group) => Self::Found([group.name(), text(&group.members, "AutoScalingGroupARN")].map(str::to_owned)),
+            None => Self::Missing(settings.auto_scaling_group_arn().to_owned()),
+        })
+    }
+}
+
+/// The name and the settings of a new provider. `None` if ECS responds before it looks at the group.
+fn created(query: &Query<'_>, request: &Value) -> Option<(String, AutoScalingGroupProvider)> {
+    let request = CreateCapacityProviderRequest::deserialize(request).ok()?;
+    let name = requests::create_capacity_provider(&request).ok()?.to_owned();
+    let lacks_cluster = !request.cluster().is_empty() && query.cluster(Some(request.cluster())).is_err();
+    if lacks_cluster || provider(query, &name).is_some() {
+        return None;
+    }
+    Some((name, request.auto_scaling_group_provider?))
+}
+
+/// Like [`created`], for an update that sets the protection. Other updates aren't known to be refused.
+fn updated(query: &Query<'_>, request: &Value) -> Option<(String, AutoScalingGroupProvider)> {
+    let request = UpdateCapacityProviderRequest::deserialize(request).ok()?;
+    let name = requests::update_capacity_provider(&request).ok()?.to_owned();
+    let update =
+        request.auto_scaling_group_provider.filter(|update| update.managed_termination_protection.is_some())?;
+    let settings = requests::updated(&provider(query, &name)?.group(), &update).ok()?;
+    Some((name, settings))
+}
+
+/// Only a creation names the group.
+fn created_or_updated(query: &Query<'_>, request: &Value) -> Option<(String, AutoScalingGroupProvider)> {
+    let names_group = request["autoScalingGroupProvider"]["autoScalingGroupArn"].is_string();
+    if names_group { created(query, request) } else { updated(query, request) }
+}
+
+fn check_protection(query: &Query<'_>, settings: &AutoScalingGroupProvider) -> Result<(), AwsError> {
+    let is_enabled = settings.managed_termination_protection() == ManagedTerminationProtection::Enabled;
+    match group_of(query, settings) {
+        Some(group) if is_enabled && !group.protects_machines() => Err(AwsError::client(
+            Origin::Given(Premise::Resource(group.name().into())),
+            "The managed termination protection setting for the capacity provider is invalid. To enable managed termination \
+             protection for a capacity provider, the Auto Scaling group must have instance protection from scale in enabled.",
+        )),
+        _ => Ok(()),
+    }
+}
+
+fn provider<'a>(query: &Query<'a>, name: &str) -> Option<&'a Arc<CapacityProviderRow>> {
+    query.state.capacity_provider(&CapacityProviderKey { scope: query.state.scope_id(query.scope)?, name: name.into() })
+}
+
+fn group_of(query: &Query<'_>, settings: &AutoScalingGroupProvider) -> Option<Group> {
+    Group::called(&records(query.state, query.scope, query.now, 0), settings.auto_scaling_group_arn())
+}
+
+fn has_instances(query: &Query<'_>, provider: &CapacityProviderRow) -> bool {
+    let clusters = query.state.clusters(provider.key.scope, None);
+    let mut instances = clusters.flat_map(|cluster| query.state.instances(cluster.id));
+    instances.any(|row| {
+        row.status != InstanceStatus::Inactive && row.info.capacity_provider.as_ref() == Some(&provider.key.name)
+    })
+}
