@@ -380,7 +380,7 @@ async fn a_client_acts_as_an_agent() {
     let table = [
         ("SubmitTaskStateChange", json!({ "task": "0".repeat(32), "status": "RUNNING" }), "InvalidParameterException"),
         ("SubmitTaskStateChange", json!({ "task": task, "status": "FLYING" }), "InvalidParameterException"),
-        ("RegisterContainerInstance", json!({ "instanceIdentityDocument": "{" }), "ClientException"),
+        ("RegisterContainerInstance", json!({ "instanceIdentityDocument": "{" }), "InvalidParameterException"),
         ("RegisterContainerInstance", json!({ "containerInstanceArn": "0".repeat(32) }), "ClientException"),
         ("UpdateContainerAgent", json!({ "containerInstance": arn }), "NoUpdateAvailableException"),
         ("ListServicesByNamespace", json!({ "namespace": "shop" }), "NamespaceNotFoundException"),

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use drydock_kit::{AwsError, Query};
 use drydock_proto::agent::Serves;
 use drydock_requests::entrance::{self, Audience};
+use drydock_requests::stores::{parameters, secrets};
 use drydock_requests::{Request, Response, answer, path, restrictions};
 use drydock_services::ALL;
 use drydock_state::{Command, Settings, State};
@@ -15,7 +16,7 @@ use crate::agent::{Agent, Kind};
 use crate::controller::RIGHT_KEY;
 use crate::rehearsal::units::{Span, SpanRange};
 use crate::rehearsal::{Watch, scope};
-use crate::shell::{self, Failure};
+use crate::shell::{self, Failure, Vault};
 use crate::world::{Event, Time, World};
 use crate::{EPOCH_MS, Plan};
 
@@ -105,6 +106,13 @@ impl Account {
         Ok(document.map_err(|error| error.to_string())?)
     }
 
+    /// The code by which a client of the AWS port knows a refusal. In the query protocol, it may differ from the exception's name.
+    #[must_use]
+    pub fn error_code(package: &str, error: &AwsError) -> String {
+        let name = error.name.as_str();
+        ALL.model(package).and_then(|model| model.code(name)).map_or(name, |(code, _)| code).to_owned()
+    }
+
     fn state(&self) -> Result<&State, String> {
         self.world.state().ok_or_else(|| "there is no controller".to_owned())
     }
@@ -112,7 +120,12 @@ impl Account {
     fn read(&self, request: &Request) -> Result<Response, CallError> {
         let (state, scope) = (self.state()?, scope());
         restrictions::judge(&Query::at(state, &scope, self.now_ms()), request)?;
-        Ok(answer::read(state, &scope, self.now_ms(), request, Some(ENDPOINT))?)
+        let vault = Vault::new(Some(RIGHT_KEY), 0);
+        Ok(match request {
+            Request::Ssm(read) => Response::Ssm(parameters::read(&vault, state, &scope, read)?),
+            Request::SecretsManager(read) => Response::SecretsManager(secrets::read(&vault, state, &scope, read)?),
+            _ => answer::read(state, &scope, self.now_ms(), request, Some(ENDPOINT))?,
+        })
     }
 
     fn write(&mut self, request: &Request) -> Result<Response, CallError> {

@@ -30,7 +30,7 @@ impl From<AwsError> for Failure {
 
 /// The entries for a request that has passed the entrance. `key` is present if the controller may seal values.
 pub(crate) fn decide(query: Query<'_>, request: Request, key: Option<KeyId>, seed: u128) -> Result<Decision, Failure> {
-    let vault = Vault { key, has_lacked_key: Cell::new(false), random: RefCell::new(Random::from_wide(seed)) };
+    let vault = Vault::new(key, seed);
     let decision = path::decide(&Leader::new(query, &vault, seed), request);
     if vault.has_lacked_key.get() {
         return Err(Failure::NoKey);
@@ -39,13 +39,17 @@ pub(crate) fn decide(query: Query<'_>, request: Request, key: Option<KeyId>, see
 }
 
 /// Seals a value by putting the key's id before it, which lets the checks see who could read the value.
-struct Vault {
+pub(crate) struct Vault {
     key: Option<KeyId>,
     has_lacked_key: Cell<bool>,
     random: RefCell<Random>,
 }
 
 impl Vault {
+    pub(crate) fn new(key: Option<KeyId>, seed: u128) -> Self {
+        Self { key, has_lacked_key: Cell::new(false), random: RefCell::new(Random::from_wide(seed)) }
+    }
+
     fn key(&self) -> Result<KeyId, AwsError> {
         self.has_lacked_key.set(self.key.is_none());
         self.key

@@ -24,7 +24,7 @@ from botocore.config import Config
 from botocore.exceptions import BotoCoreError, ClientError
 
 RESPONSE_SECONDS_MAX = 60
-CONFIG = Config(parameter_validation=False, retries={"total_max_attempts": 1}, read_timeout=RESPONSE_SECONDS_MAX)
+CONFIG = Config(parameter_validation=False, inject_host_prefix=False, retries={"total_max_attempts": 1}, read_timeout=RESPONSE_SECONDS_MAX)
 OWNER = {"AccessKeyId": "any", "SecretAccessKey": "any"}
 
 
@@ -107,7 +107,7 @@ def reply_to(order, session, endpoint):
         response = getattr(sdk, xform_name(call["operation"]))(**(with_bytes(call["fields"], shape) if shape else {}))
     except ClientError as error:
         details, status = error.response["Error"], error.response["ResponseMetadata"]["HTTPStatusCode"]
-        return {"refusal": {"code": details["Code"], "message": details.get("Message", ""), "status": status}}
+        return {"refusal": {"code": details["Code"], "message": details.get("Message") or "", "status": status}}
     except (BotoCoreError, KeyError, TypeError, ValueError, AttributeError) as error:
         return {"failure": f"boto3 can't make the call: {error!r}"}
     del response["ResponseMetadata"]

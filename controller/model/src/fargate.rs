@@ -2,7 +2,7 @@
 
 use drydock_proto::ecs::{LaunchType, OsFamily, TaskDefinition};
 
-use crate::error::Origin::Aws;
+use crate::error::Origin::{Aws, Gap};
 use crate::error::{AwsError, ExceptionName};
 
 /// The attribute of a host that also runs Fargate tasks of another processor architecture or operating system, if no host has it.
@@ -181,7 +181,7 @@ pub fn check_platform_version(launch_type: LaunchType, version: Option<&str>) ->
         (LaunchType::Fargate | LaunchType::Unspecified, Some("LATEST" | "1.4.0" | "1.3.0" | "1.0.0")) => Ok(()),
         (LaunchType::Fargate | LaunchType::Unspecified, Some(_)) => Err(unknown_platform()),
         (LaunchType::ManagedInstances, Some(_)) => {
-            Err(AwsError::invalid_parameter(Aws, "The platform version must be null when using Managed Instances."))
+            Err(AwsError::invalid_parameter(Gap, "The platform version must be null when using Managed Instances."))
         }
         (other, Some(_)) => Err(AwsError::invalid_parameter(
             Aws,

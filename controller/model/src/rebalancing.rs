@@ -7,7 +7,6 @@ use drydock_proto::ecs::{
 use crate::error::AwsError;
 use crate::error::Origin::Aws;
 use crate::requests::services::MAXIMUM_PERCENT;
-use crate::requests::task_sets;
 
 /// The attribute that says in which zone an instance is.
 pub const ZONE: &str = "ecs.availability-zone";
@@ -24,14 +23,6 @@ pub fn check(service: &Service, definition: &TaskDefinition, is_new: bool) -> Re
         (
             service.scheduling_strategy() == SchedulingStrategy::Daemon,
             "does not support DAEMON as scheduling strategy. Update scheduling strategy and try again.",
-        ),
-        (
-            task_sets::is_external(service.deployment_controller.as_ref()),
-            "does not support EXTERNAL as deployment controller. Update deployment controller and try again.",
-        ),
-        (
-            task_sets::is_code_deploy(service.deployment_controller.as_ref()),
-            "does not support CODE_DEPLOY as deployment controller. Update deployment controller and try again.",
         ),
         (
             service.launch_type() == LaunchType::External,
@@ -98,11 +89,6 @@ mod tests {
                 r#"{"schedulingStrategy": "DAEMON"}"#,
                 "{}",
                 Some("does not support DAEMON as scheduling strategy. Update"),
-            ),
-            (
-                r#"{"deploymentController": {"type": "EXTERNAL"}}"#,
-                "{}",
-                Some("does not support EXTERNAL as deployment controller"),
             ),
             (r#"{"launchType": "EXTERNAL"}"#, "{}", Some("does not support EXTERNAL as launch type")),
             (

@@ -10,8 +10,10 @@ pub enum Rules {
     Accounts,
     /// Those of release 0.3.0, in which more requests do.
     Stricter,
-    /// Today's, which accept more of what AWS accepts.
+    /// Those of release 0.4.0, which accept more of what AWS accepts.
     Wider,
+    /// Today's, which refuse only what a recording or AWS's documentation supports, and what Drydock can't do.
+    Recorded,
 }
 
 impl Rules {

@@ -71,7 +71,7 @@ struct Facts<'a> {
 pub fn validate_registration(request: &RegisterTaskDefinitionRequest) -> Result<TaskDefinition, AwsError> {
     check_given_empty(request)?;
     asked::check_fargate_size(request)?;
-    let definition = validate_registration_by(Rules::Wider, request).map_err(|refused| {
+    let definition = validate_registration_by(Rules::Recorded, request).map_err(|refused| {
         // AWS has ended these, too.
         let ended = refused.name == ExceptionName::UnsupportedFeature && !request.inference_accelerators.is_empty();
         if ended { AwsError::client(Aws, "Unsupported field 'inferenceAccelerators'.") } else { refused }

@@ -22,7 +22,6 @@ fn each_member_has_its_bounds() {
     let stages = "A lifecycle hook must have at least one lifecycleStage.";
     let shift = "PAUSE hooks cannot be configured at TEST_TRAFFIC_SHIFT or PRODUCTION_TRAFFIC_SHIFT.";
     let timeout = "timeoutInMinutes must be between 1 and 20160.";
-    let lambda = "hookTargetArn, roleArn and hookDetails are not valid for a PAUSE hook.";
     let value = "The value of thresholdConfiguration must be at least 1.";
     let whole = "earlySuccessCriteria must have healthyPercent and sourceServiceRevisionCleanup when enabled.";
     for (given, expected) in [
@@ -59,7 +58,7 @@ fn each_member_has_its_bounds() {
         (r#"{"lifecycleHooks": [{"targetType": "PAUSE", "lifecycleStages": ["PRODUCTION_TRAFFIC_SHIFT"]}]}"#, shift),
         (
             r#"{"lifecycleHooks": [{"targetType": "PAUSE", "lifecycleStages": ["PRE_SCALE_UP"], "hookTargetArn": "a"}]}"#,
-            lambda,
+            "ok",
         ),
         (
             r#"{"lifecycleHooks": [{"targetType": "PAUSE", "lifecycleStages": ["PRE_SCALE_UP"],

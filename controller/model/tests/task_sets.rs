@@ -57,7 +57,7 @@ fn an_external_service_says_nothing_that_its_task_sets_say() {
                 r#"{"schedulingStrategy": "DAEMON"}"#,
                 "invalid: The daemon scheduling strategy does not support the CODE_DEPLOY and EXTERNAL…",
             ),
-            (r#"{"availabilityZoneRebalancing": "ENABLED"}"#, &not("Availability Zone rebalancing")),
+            (r#"{"availabilityZoneRebalancing": "ENABLED"}"#, "ok"),
             (r#"{"serviceConnectConfiguration": {"enabled": true}}"#, &not("Service Connect")),
             (r#"{"volumeConfigurations": [{"name": "v"}]}"#, &not("volumeConfigurations")),
             (
@@ -116,7 +116,7 @@ fn what_an_external_service_leaves_to_its_task_sets() {
         |request: &ecs::UpdateServiceRequest| {
             let external = ecs::DeploymentControllerType::External.into();
             let controller = ecs::DeploymentController { r#type: Some(external) };
-            task_sets::update_service_of_task_sets(request, Some(&controller))
+            task_sets::update_service_of_task_sets(request, Some(&controller), drydock_model::rules::Rules::Recorded)
         },
         &json!({"service": "web"}),
         &[
@@ -135,11 +135,14 @@ fn what_an_external_service_leaves_to_its_task_sets() {
                 "invalid: Cannot force a new deployment on services with an EXTERNAL deployment controller. Use …",
             ),
             (r#"{"deploymentConfiguration": {"maximumPercent": 150}}"#, &not("deployment configuration")),
-            (r#"{"availabilityZoneRebalancing": "ENABLED"}"#, &not("Availability Zone rebalancing")),
-            (r#"{"enableExecuteCommand": false}"#, &not("the execute command option")),
-            (r#"{"serviceConnectConfiguration": {"enabled": false}}"#, &not("Service Connect")),
-            (r#"{"volumeConfigurations": []}"#, &not("volume configurations")),
-            (r#"{"vpcLatticeConfigurations": []}"#, &not("VPC Lattice configurations")),
+            (r#"{"availabilityZoneRebalancing": "ENABLED"}"#, "ok"),
+            (r#"{"enableExecuteCommand": false}"#, "ok"),
+            (r#"{"serviceConnectConfiguration": {"enabled": false}}"#, "ok"),
+            (r#"{"serviceConnectConfiguration": {"enabled": true}}"#, &not("Service Connect")),
+            (r#"{"volumeConfigurations": []}"#, "ok"),
+            (r#"{"volumeConfigurations": [{"name": "v"}]}"#, &not("volume configurations")),
+            (r#"{"vpcLatticeConfigurations": []}"#, "ok"),
+            (r#"{"vpcLatticeConfigurations": [{}]}"#, &not("VPC Lattice configurations")),
         ],
     );
 }

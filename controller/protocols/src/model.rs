@@ -219,7 +219,8 @@ impl<'a> Model<'a> {
     }
 
     /// What query protocols call an exception, and its HTTP status.
-    pub(crate) fn code(&self, exception: &str) -> Option<(&'a str, u16)> {
+    #[must_use]
+    pub fn code(&self, exception: &str) -> Option<(&'a str, u16)> {
         self.exceptions.get(exception).copied()
     }
 }

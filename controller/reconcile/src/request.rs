@@ -238,7 +238,11 @@ impl Target<'_> {
         refusals.sort_by_key(|(id, refusal)| (std::cmp::Reverse(*refusal), *id));
         let failure = |(id, refusal): (u128, Refusal)| Failure {
             arn: arn(id),
-            reason: Some(refusal.reason().to_owned()),
+            // Of RunTask's reasons, only those about constraints are sentences.
+            reason: Some(match refusal {
+                Refusal::MemberOf(_) | Refusal::DistinctInstance => format!("{}.", refusal.reason()),
+                _ => refusal.reason().to_owned(),
+            }),
             detail: fleet.detail(ask, id, refusal),
         };
         refusals.into_iter().take(FAILURES_MAX).map(failure).collect()

@@ -510,7 +510,7 @@ fn without_managed_scaling_nothing_waits() {
 }
 
 #[test]
-fn a_provider_that_is_used_stays() {
+fn a_provider_stays_while_a_cluster_has_it() {
     let mut world = World::new();
     world.provider("mine", true, |_| {});
     world.put("mine", "");
@@ -526,13 +526,10 @@ fn a_provider_that_is_used_stays() {
     };
     assert_eq!(status(world.apply(delete())), ecs::CapacityProviderUpdateStatus::DeleteFailed);
     let (tasks, _) = placed(world.run(1, None, "mine::1"));
-    let refusal = refused(&world.put("FARGATE", ""));
-    assert_eq!(refusal, "ResourceInUseException: The specified capacity provider is in use and cannot be removed.");
-    let stop = ecs::StopTaskRequest { task: Some(tasks[0].to_string()), ..Default::default() };
-    world.apply(Command::StopTask(stop));
-    assert_eq!(refused(&world.put("FARGATE", "")), "");
+    assert_eq!(refused(&world.put("FARGATE", "")), "", "a standalone task doesn't keep its provider");
+    assert!(world.state.all_tasks().any(|row| row.key == tasks[0] && !row.is_told_to_stop()));
     assert_eq!(status(world.apply(delete())), ecs::CapacityProviderUpdateStatus::DeleteComplete);
-    assert!(refused(&world.try_apply(delete())).contains("Failed to get info for provided"));
+    assert_eq!(refused(&world.try_apply(delete())), "");
 }
 
 // rule: 2.4/scaling-out, 2.4/scaling-in, 2.4/scaling-reservation

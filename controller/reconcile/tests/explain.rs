@@ -89,14 +89,12 @@ fn no_instance_takes_it() {
                 Stage { stage: "SCALE_UP", in 86400 s } by Others
                 Starting { tasks: 1, in 10800 s } by Agent
             deploy checked
-                a d1 @2 PENDING→STOPPED ServiceSchedulerInitiated
                 ACTIVE d2 IN_PROGRESS SCALE_UP
-                “stopped 1 pending tasks.”
                 “was unable to place a task because no container instance met all of its requirements. The closest matching (container-instance 1) has insufficient CPU units available.”
             explain
                 Placement { tasks: 1, why: Unplaced { closest: Some((1, Lacking(Cpu))), removed: {Agent: 1, Attribute: 1, Lacking(Cpu): 1}, expressions: [], full: 1, pool: Ec2, fault: None }, lacks: [Shortage { name: "CPU", needed: 256, left: 128, values: ["128"] }, Shortage { name: "MEMORY", needed: 512, left: 256, values: ["256"] }], in 60 s } by Room
                 Stage { stage: "SCALE_UP", in 86400 s } by Others
-                Stopping { tasks: 1, in 600 s } by Agent
+                Starting { tasks: 1, in 10800 s } by Agent
         "#]],
     );
 }
@@ -147,13 +145,13 @@ fn health_checks_and_their_grace_period() {
     check(
         "
         instance 1@a
+        checked
         service desired=1
-        deploy checked
         all RUNNING
         explain
-        b RUNNING UNHEALTHY
+        a RUNNING UNHEALTHY
         explain
-        explain b
+        explain a
         ",
         expect![[r#"
             instance 1@a
@@ -162,25 +160,29 @@ fn health_checks_and_their_grace_period() {
                 ACTIVE d1 IN_PROGRESS SCALE_UP
                 “has started 1 tasks: (task a).”
             deploy checked
-                a d1 @1 PENDING→STOPPED ServiceSchedulerInitiated
                 b d2 @1 PENDING
                 ACTIVE d2 IN_PROGRESS SCALE_UP
-                “stopped 1 pending tasks.”
                 “has started 1 tasks: (task b).”
             all RUNNING
+                a d1 @1 RUNNING
                 b d2 @1 RUNNING
             explain
                 Stage { stage: "SCALE_UP", in 86400 s } by Others
+                Healthy { tasks: 1, in 40 s } by Time
                 HealthCheck { tasks: 1 } by Agent
-                Stopping { tasks: 1, in 600 s } by Agent
+                Replacing { tasks: 1, why: Outdated } by Others
             b RUNNING UNHEALTHY
+                b d2 @1 RUNNING→STOPPED ServiceSchedulerInitiated
+                “has stopped 1 running tasks: (task b).”
             explain
                 Stage { stage: "SCALE_UP", in 86400 s } by Others
-                Replacing { tasks: 1, why: Unhealthy } by Others
+                Healthy { tasks: 1, in 40 s } by Time
+                Replacing { tasks: 1, why: Outdated } by Others
                 Stopping { tasks: 1, in 600 s } by Agent
                 Bounds { tasks: 1, lower: 1, upper: 2, deadlock: false } by Others
             explain b
-                Replacement { why: Unhealthy }
+                Stop { in 600 s }
+                decided by Some(HealthChecks)
         "#]],
     );
 }
@@ -237,7 +239,7 @@ fn bounds_that_wait_and_bounds_that_forbid() {
                 Replacement { why: Outdated }
             explain b
                 Stop { in 600 s }
-                decided by Some(Deployment { deployment: d2 })
+                decided by Some(Deployment { deployment: d1 })
             all STOPPED
                 b d1 @1 STOPPED→STOPPED ServiceSchedulerInitiated
                 c d2 @1 PENDING
@@ -481,7 +483,7 @@ fn who_decided_that_a_task_stops() {
                 “has stopped 2 running tasks: (task b) (task c).”
             explain b
                 Stop { in 600 s }
-                decided by Some(Deployment { deployment: d2 })
+                decided by Some(Deployment { deployment: d1 })
             delete
                 e d2 @1 RUNNING→STOPPED ServiceSchedulerInitiated
                 f d2 @1 RUNNING→STOPPED ServiceSchedulerInitiated

@@ -27,6 +27,7 @@ fn parse(fixture: &str) -> (Shape, Vec<Slot<'_>>) {
         target_replaces: word("replaces", 1) == 1,
         source_may_start: tasks.contains("source"),
         source_lost: word("lost", 0),
+        keeps_starters: word("keeps", 0) == 1,
         ending: Ending { target: word("ending", 0), ..Ending::default() },
     };
     let mut slots = Vec::new();
@@ -495,6 +496,7 @@ fn any_shape() -> impl Strategy<Value = Shape> {
             launches,
             target_replaces: true,
             source_may_start: source,
+            keeps_starters: false,
             source_lost: if source { lost } else { 0 },
             ending: Ending { source: ending, ..Ending::default() },
         },

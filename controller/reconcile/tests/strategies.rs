@@ -165,7 +165,7 @@ fn distinct_instances() {
         &[run(2, "distinctInstance", ""), run(2, "distinctInstance", "binpack cpu"), other, run(1, "", "")],
         expect![[r#"
             1:1, 3:1
-            2:1, 1 DistinctInstance placement constraint unsatisfied, 2 DistinctInstance placement constraint unsatisfied, 3 DistinctInstance placement constraint unsatisfied
+            2:1, 1 DistinctInstance placement constraint unsatisfied., 2 DistinctInstance placement constraint unsatisfied., 3 DistinctInstance placement constraint unsatisfied.
             2:1, 3:1
             3:1
         "#]],
@@ -198,8 +198,8 @@ fn only_members() {
             2:2
             2:2
             3:1
-            3:1, 1 MemberOf placement constraint unsatisfied (attribute:stack !exists), 2 MemberOf placement constraint unsatisfied (attribute:stack !exists), 3 RESOURCE:CPU (256 CPU units needed, 0 left)
-            1 MemberOf placement constraint unsatisfied (attribute:stack == red), 2 MemberOf placement constraint unsatisfied (attribute:stack == red), 3 RESOURCE:CPU (256 CPU units needed, 0 left)
+            3:1, 1 MemberOf placement constraint unsatisfied. (attribute:stack !exists), 2 MemberOf placement constraint unsatisfied. (attribute:stack !exists), 3 RESOURCE:CPU (256 CPU units needed, 0 left)
+            1 MemberOf placement constraint unsatisfied. (attribute:stack == red), 2 MemberOf placement constraint unsatisfied. (attribute:stack == red), 3 RESOURCE:CPU (256 CPU units needed, 0 left)
             InvalidParameterException: Invalid expression: expected an operator but found the end at character 16.
         "#]],
     );

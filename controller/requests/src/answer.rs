@@ -5,6 +5,7 @@ use drydock_kit::Origin::{self, Aws};
 use drydock_model::arn::Scope;
 use drydock_model::error::{AwsError, ExceptionName};
 use drydock_model::fargate::check_retired;
+use drydock_model::requests::agent::UNCHANGED_STATUS;
 use drydock_model::task_definition::validate_registration;
 use drydock_proto::ecs;
 use drydock_state::command::RunTask;
@@ -102,6 +103,7 @@ pub(crate) fn command(state: &State, scope: &Scope, request: Request, seed: u128
     if let Request::UpdateContainerAgent(request) = &request {
         return Query::new(state, scope).update_container_agent(request);
     }
+    crate::references::look_up_cluster_of_provider(&Query::new(state, scope), &request)?;
     crate::stranding::check(state, scope, &request)?;
     drydock_reconcile::command_for(state, scope, command_of_ecs(request, state.schema())?, seed)
 }
@@ -121,12 +123,15 @@ fn command_of_ecs(request: Request, schema: u32) -> Result<Command, AwsError> {
             Command::UpdateCluster(request)
         }
         Request::UpdateClusterSettings(request) => Command::UpdateClusterSettings(*request),
-        Request::CreateCapacityProvider(request) => Command::CreateCapacityProvider(request),
-        Request::UpdateCapacityProvider(request) => Command::UpdateCapacityProvider(request),
-        Request::DeleteCapacityProvider(request) if schema >= drydock_state::command::SCHEMA_KEPT_DATA => {
-            Command::DeleteCapacityProvider(*request)
+        Request::CreateCapacityProvider(mut request) => {
+            // Only Managed Instances need the cluster, and earlier releases refuse other entries that have one.
+            if request.managed_instances_provider.is_none() {
+                request.cluster = None;
+            }
+            Command::CreateCapacityProvider(request)
         }
-        // Only Managed Instances need the cluster, and the first release refuses an entry that has one.
+        Request::UpdateCapacityProvider(request) => Command::UpdateCapacityProvider(request),
+        // ECS ignores the cluster, even if it doesn't exist.
         Request::DeleteCapacityProvider(request) => {
             Command::DeleteCapacityProvider(ecs::DeleteCapacityProviderRequest { cluster: None, ..*request })
         }
@@ -142,11 +147,7 @@ fn command_of_ecs(request: Request, schema: u32) -> Result<Command, AwsError> {
         Request::UpdateService(request) => Command::UpdateService(request),
         Request::DeleteService(request) => Command::DeleteService(*request),
         Request::RegisterContainerInstance(request) => Command::RegisterContainerInstance(request),
-        Request::SubmitTaskStateChange(mut request) => {
-            // The status of a managed agent follows its container's, and earlier releases refuse an entry that reports one.
-            request.managed_agents.clear();
-            Command::SubmitTaskStateChange(request)
-        }
+        Request::SubmitTaskStateChange(request) => Command::SubmitTaskStateChange(complete_report(request)),
         Request::SubmitContainerStateChange(request) => Command::SubmitContainerStateChange(*request),
         Request::SubmitAttachmentStateChanges(request) => Command::SubmitAttachmentStateChanges(*request),
         Request::DeregisterContainerInstance(request) => Command::DeregisterContainerInstance(*request),
@@ -166,6 +167,22 @@ fn command_of_ecs(request: Request, schema: u32) -> Result<Command, AwsError> {
         Request::UntagResource(request) => Command::UntagResource(*request),
         read => return Err(unexpected(&read)),
     })
+}
+
+/// Puts a report into the form that every release applies: with a status, and without managed agents. A managed agent's status follows
+/// its container's, so an agent that is RUNNING stands for a container that is.
+fn complete_report(mut request: Box<ecs::SubmitTaskStateChangeRequest>) -> Box<ecs::SubmitTaskStateChangeRequest> {
+    if request.status().is_empty() {
+        request.status = Some(UNCHANGED_STATUS.to_string());
+    }
+    for agent in std::mem::take(&mut request.managed_agents) {
+        let is_reported = request.containers.iter().any(|container| container.container_name == agent.container_name);
+        if agent.status() == "RUNNING" && !is_reported {
+            let (container_name, status) = (agent.container_name, agent.status);
+            request.containers.push(ecs::ContainerStateChange { container_name, status, ..Default::default() });
+        }
+    }
+    request
 }
 
 /// Empty defaults stand for none. The first release refuses an entry that has some.

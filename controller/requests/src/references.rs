@@ -1,5 +1,8 @@
 //! What requests refer to by ARN or by a cluster's name: whatever can be of no use in this region and account is refused before
-//! anything is looked for, by reads and writes alike, in ECS's words. Pure functions of the request.
+//! anything is looked for, by reads and writes alike, in ECS's words.
+//!
+//! ECS judges every request in one order: its form, the region and account of its ARNs, its cluster, the resource in that cluster, the
+//! resource's status, and last the resources of other services.
 
 use drydock_model::arn::{EcsArn, Resource, Scope, check_scope, short_name};
 use drydock_model::error::AwsError;
@@ -8,6 +11,7 @@ use drydock_model::managed;
 use drydock_model::requests::capacity_providers;
 use drydock_model::requests::clusters::check_reference;
 use drydock_proto::ecs::{AttachmentStateChange, Attribute, CapacityProviderStrategyItem};
+use drydock_state::query::Query;
 
 use crate::Request;
 
@@ -24,6 +28,20 @@ pub fn check(request: &Request, scope: &Scope) -> Result<(), AwsError> {
     check_unreserved(request, cluster)?;
     // Else it would be taken for the provider that has its name.
     providers.into_iter().find(|name| is_something_else(name)).map_or(Ok(()), |name| Err(no_provider(request, name)))
+}
+
+/// Whether a request names a cluster that isn't ACTIVE. It will be refused for that before anything else is looked up.
+pub(crate) fn names_unusable_cluster(query: &Query<'_>, request: &Request) -> bool {
+    of(request).cluster.is_some_and(|name| !name.is_empty() && query.cluster(Some(name)).is_err())
+}
+
+/// Providers exist outside of clusters, but a request that names a cluster is still refused for that cluster first.
+pub(crate) fn look_up_cluster_of_provider(query: &Query<'_>, request: &Request) -> Result<(), AwsError> {
+    let is_about_provider = matches!(request, Request::CreateCapacityProvider(_) | Request::UpdateCapacityProvider(_));
+    match of(request).cluster {
+        Some(name) if is_about_provider && !name.is_empty() => query.cluster(Some(name)).map(drop),
+        _ => Ok(()),
+    }
 }
 
 /// Clients can read managed tasks and run commands in them, but can't change their cluster or their family.

@@ -13,7 +13,7 @@ pub fn judge(query: &Query<'_>, request: &Request) -> Result<Vec<Call>, AwsError
     let (package, operation) = request.name();
     let restrictions = Registry::of(query.state).restrictions_of(package, operation);
     let mut records = Vec::new();
-    if restrictions.is_empty() {
+    if restrictions.is_empty() || crate::references::names_unusable_cluster(query, request) {
         return Ok(records);
     }
     let fields = request.fields().map_err(|error| refused(Gap, "SerializationException", error.to_string()))?;

@@ -4,6 +4,7 @@
 
 use drydock_model::arn::Scope;
 use drydock_model::capacity::Serves;
+use drydock_model::doubts::Doubtful as _;
 use drydock_model::requests::deployment_configuration::has_idle_bake_time;
 use drydock_model::resources::Available;
 use drydock_model::status::{ContainerStatus, HealthStatus, StopCode, TaskStatus};
@@ -437,6 +438,10 @@ impl Command {
             {
                 SCHEMA_FAIR_STORES
             }
+            Self::CreateService(request) if request.doubt().is_some() => SCHEMA_FAIR_STORES,
+            Self::UpdateService(request) if request.doubt().is_some() => SCHEMA_FAIR_STORES,
+            Self::UpdateTaskProtection(request) if request.doubt().is_some() => SCHEMA_FAIR_STORES,
+            Self::RegisterTaskDefinition(request) if request.doubt().is_some() => SCHEMA_FAIR_STORES,
             Self::ForDocument(call) => {
                 call.command.as_ref().map_or(0, |command| command.since(state)).max(SCHEMA_STRICTER)
             }

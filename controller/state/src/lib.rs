@@ -26,6 +26,7 @@ mod checkpoints;
 pub mod codec;
 pub mod command;
 pub mod containment;
+pub mod deleted_providers;
 mod document;
 mod ebs;
 pub mod event;

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use drydock_model::arn::short_name;
+use drydock_model::error::{AwsError, ExceptionName, Origin};
 use drydock_model::status::{ServiceStatus, TaskStatus};
 use drydock_proto::resolver::Endpoint;
 use drydock_proto::{agent, ecs};
@@ -211,4 +212,10 @@ impl State {
         };
         configuration(revision).into_iter().flat_map(|connect| &connect.services).filter_map(endpoint).collect()
     }
+}
+
+/// The refusal of a namespace that doesn't exist.
+pub(crate) fn no_namespace(name: &str) -> AwsError {
+    let text = format!("Failed to retrieve namespace for {name}");
+    AwsError::new(Origin::missing(name), ExceptionName::NamespaceNotFound, text)
 }

@@ -73,15 +73,19 @@ fn a_network_interface_on_fargate_gets_attached_and_stays_so() {
 
 #[test]
 fn nobody_else_speaks_for_a_task_on_fargate() {
-    let (mut world, task) = world(SCHEMA);
     let expected = "AccessDeniedException: Fargate task state changes from the agent must have the instance verified";
-    for status in ["RUNNING", "STOPPED"] {
+    for (schema, status) in [(7, "RUNNING"), (7, "STOPPED"), (SCHEMA, "RUNNING"), (SCHEMA, "STOPPED")] {
+        let (mut world, task) = world(schema);
         let request = serde_json::json!({ "task": task.to_string(), "status": status, "containerName": "app" });
         let of_task = Command::SubmitTaskStateChange(serde_json::from_value(request.clone()).unwrap());
         let of_container = Command::SubmitContainerStateChange(serde_json::from_value(request).unwrap());
-        for command in [of_task, of_container] {
-            assert_eq!(world.apply(command).refused().unwrap().to_string(), expected);
-        }
+        assert_eq!(world.apply(of_task).refused().unwrap().to_string(), expected);
+        let refusal = world.apply(of_container).refused().map(ToString::to_string);
+        assert_eq!(
+            refusal.as_deref(),
+            (schema < SCHEMA).then_some(expected),
+            "a container's report is taken since schema 8"
+        );
     }
 }
 

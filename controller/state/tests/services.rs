@@ -30,7 +30,6 @@ fn a_service_is_created_once() {
                 service web ACTIVE
             events
                 deployment web #2 INFO SERVICE_DEPLOYMENT_IN_PROGRESS
-                action web INFO SERVICE_DEPLOYMENT_IN_PROGRESS
             service web td=web desired=2
                 service web ACTIVE
             at 1s
@@ -99,7 +98,6 @@ fn what_starts_a_deployment_and_what_does_not() {
                 service web ACTIVE
             events
                 deployment web #4 INFO SERVICE_DEPLOYMENT_IN_PROGRESS
-                action web INFO SERVICE_DEPLOYMENT_IN_PROGRESS
             update web force
                 service web ACTIVE
             show
@@ -267,7 +265,6 @@ fn plans_check_each_change_by_itself() {
                 applied 1
             events
                 deployment web #2 INFO SERVICE_DEPLOYMENT_COMPLETED
-                action web INFO SERVICE_DEPLOYMENT_COMPLETED
             plan deployment web status=IN_PROGRESS
                 applied 0  NotAllowed
             plan deployment web rollout=COMPLETED
@@ -319,7 +316,6 @@ fn a_rollback_goes_to_a_completed_deployment_once() {
                 deployment web #4 ERROR SERVICE_DEPLOYMENT_FAILED
                 action web ERROR SERVICE_DEPLOYMENT_FAILED
                 deployment web #2 INFO SERVICE_DEPLOYMENT_IN_PROGRESS
-                action web INFO SERVICE_DEPLOYMENT_IN_PROGRESS
             show
                 cluster pending=0 running=0 services=1 instances=0
                 service web ACTIVE desired=1 pending=0 running=0 generation=2

@@ -227,8 +227,6 @@ fn one_is_primary_and_the_service_shows_what_it_runs() {
          primary web s2
          show
          delete-set web s1
-         scale-set web s1 0
-         delete-set web s1
          delete-set web s1
          primary web s1
          scale-set web s1 10
@@ -265,9 +263,9 @@ fn one_is_primary_and_the_service_shows_what_it_runs() {
                   event (service web) updated computedDesiredCount for taskSet s1 to 2.
                   event (service web) updated computedDesiredCount for taskSet s2 to 2.
             delete-set web s1
-                refused: InvalidParameterException: The task set cannot be deleted while it is scaled above 0.
+                s1 DRAINING
             scale-set web s1 0
-                s1 ACTIVE
+                refused: InvalidParameterException: The task set is DRAINING.
             delete-set web s1
                 s1 DRAINING
             delete-set web s1
@@ -282,7 +280,7 @@ fn one_is_primary_and_the_service_shows_what_it_runs() {
                 s2 DRAINING
             show
                 cluster pending=0 running=0 services=1 instances=0
-                service web ACTIVE desired=2 pending=0 running=0 generation=8
+                service web ACTIVE desired=2 pending=0 running=0 generation=7
                   s1 DRAINING web:1 0% wants=0 pending=0 running=0 live=0 STABILIZING
                   s2 DRAINING web:2 0% wants=0 pending=0 running=0 live=0 STABILIZING
                   event (service web) updated computedDesiredCount for taskSet s1 to 2.
@@ -307,7 +305,6 @@ fn tasks_of_a_task_set_and_its_end() {
          report t1 RUNNING
          show
          delete-set web s1
-         delete-set web s1 force
          plan create web set=s1 on=a
          plan set s1 drained
          report t1 STOPPED
@@ -345,7 +342,7 @@ fn tasks_of_a_task_set_and_its_end() {
                   event (service web, taskSet s1) has started 1 tasks: (task t1).
                 t1 v2 RUNNING -> RUNNING on a
             delete-set web s1
-                refused: InvalidParameterException: The task set cannot be deleted while it is scaled above 0.
+                s1 DRAINING
             delete-set web s1 force
                 s1 DRAINING
             plan create web set=s1 on=a
@@ -403,7 +400,6 @@ fn a_service_with_task_sets_is_deleted_by_force() {
          join a
          external web desired=0
          task-set web td=web scale=100
-         delete web
          update web desired=1
          plan create web set=s1 on=a
          delete web
@@ -428,8 +424,6 @@ fn a_service_with_task_sets_is_deleted_by_force() {
                 service web ACTIVE
             task-set web td=web scale=100
                 s1 ACTIVE
-            delete web
-                refused: InvalidParameterException: The service cannot be stopped while it has task sets. Delete them first, or use force.
             update web desired=1
                 service web ACTIVE
             plan create web set=s1 on=a

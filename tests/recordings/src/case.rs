@@ -112,7 +112,8 @@ impl Case {
             Action::Call(call) => Some(call),
             _ => None,
         });
-        let examined = calls.filter(|call| !matches!(call.outcome, Outcome::Either) || !call.expectations.is_empty());
+        let examined =
+            calls.filter(|call| matches!(call.outcome, Outcome::Refusal { .. }) || !call.expectations.is_empty());
         examined.filter(|call| call.service == service).map(|call| call.operation.as_str()).collect()
     }
 }
@@ -158,7 +159,10 @@ impl Library {
         for case in syntax::parse(file, text)? {
             if let Some(name) = case.title.strip_prefix("fixture ").map(str::to_owned) {
                 let earlier = self.fixtures.insert(name.clone(), case);
-                ensure!(earlier.is_none_or(|earlier| earlier.file == file), "two fixtures are named {name}");
+                ensure!(
+                    earlier.is_none_or(|earlier| earlier.file.file_name() == file.file_name()),
+                    "two fixtures are named {name}"
+                );
             } else {
                 ensure!(!case.checks.is_empty(), "{}: \"{}\" names no check", file.display(), case.title);
                 let has_steps = !case.steps.is_empty();

@@ -30,7 +30,9 @@ struct Options {
 
 fn main() -> Result<()> {
     let options = Options::parse();
-    let mut library = Library::read(format!("{CASES}/fixtures.txt"))?;
+    // The files share their fixtures.
+    let mut library = Library::read(CASES)?;
+    library.cases.clear();
     for path in &options.paths {
         library.add(path)?;
     }

@@ -19,7 +19,7 @@ const PATIENCE: Duration = Duration::from_secs(45);
 pub enum Runtime {
     /// Nothing does.
     Simulated,
-    /// The engine of `DOCKER_HOST`.
+    /// The engine of `DOCKER_HOST`, which should be a private one from `.ci/with-engine`.
     Docker,
 }
 
@@ -50,7 +50,17 @@ impl Process {
     /// # Errors
     /// Python can't be started.
     pub fn start(python: &Path, program: &Path, runtime: Runtime) -> Result<Self> {
-        let mut command = Command::new(python);
+        let mut command = match runtime {
+            // Some cases register made-up addresses as targets, so the cluster gets a network that has only loopback.
+            Runtime::Simulated => {
+                let mut unshare = Command::new("unshare");
+                unshare
+                    .args(["--map-root-user", "--net", "sh", "-c", r#"ip link set lo up && exec "$@""#, "sh"])
+                    .arg(python);
+                unshare
+            }
+            Runtime::Docker => Command::new(python),
+        };
         command.args(["-c", include_str!("../account.py")]).arg(program);
         if runtime == Runtime::Docker {
             command.arg(BUSYBOX);

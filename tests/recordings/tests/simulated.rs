@@ -24,11 +24,12 @@ impl Account for Simulated {
             call.region == REGION && call.credentials.is_none() && call.service != "http",
             "this step needs a process"
         );
-        let package = if call.service == "elbv2" { "elasticloadbalancingv2" } else { &call.service.replace('-', "") };
+        let package = if call.service == "elbv2" { "elasticloadbalancingv2" } else { call.service };
         match self.0.call(package, call.operation, &Value::Object(call.fields.clone())) {
             Ok(response) => Ok(Ok(response)),
             Err(CallError::Refused(error)) => {
-                Ok(Err(Refusal { code: error.name.to_string(), message: error.message, status: None }))
+                let code = drydock_simulator::Account::error_code(package, &error);
+                Ok(Err(Refusal { code, message: error.message, status: None }))
             }
             Err(CallError::Broken(reason)) => Err(anyhow!(reason)),
         }
@@ -65,6 +66,26 @@ fn ecs_behaves_as_recorded() {
 }
 
 #[test]
-fn the_services_around_ecs_behave_as_recorded() {
-    ["balancers", "ecr", "discovery", "cloudformation", "scaling"].into_iter().for_each(play_folder);
+fn load_balancers_behave_as_recorded() {
+    play_folder("balancers");
+}
+
+#[test]
+fn ecr_behaves_as_recorded() {
+    play_folder("ecr");
+}
+
+#[test]
+fn cloud_map_and_route_53_behave_as_recorded() {
+    play_folder("discovery");
+}
+
+#[test]
+fn cloudformation_behaves_as_recorded() {
+    play_folder("cloudformation");
+}
+
+#[test]
+fn application_auto_scaling_behaves_as_recorded() {
+    play_folder("scaling");
 }

@@ -268,7 +268,8 @@ const TABLE: &[Row] = &[
         never: &[],
     },
     Row { krate: "drydock-cli", ours: &["drydock-dev"], others: None, never: &[] },
-    Row { krate: "drydock-tests", ours: &["drydock-cli"], others: None, never: &[] },
+    Row { krate: "drydock-recordings", ours: &["drydock-simulator"], others: None, never: &[] },
+    Row { krate: "drydock-tests", ours: &["drydock-cli", "drydock-recordings"], others: None, never: &[] },
     Row { krate: "drydock-sdk-tests", ours: &["drydock-tests"], others: None, never: &[] },
     Row { krate: "drydock-features", ours: &["drydock-tests", "drydock-proto-build"], others: None, never: &[] },
 ];

@@ -81,6 +81,7 @@ mod probes;
 mod promises;
 mod pushes;
 mod recorded;
+mod recordings;
 mod recovery;
 mod requests;
 mod resource_policies;

@@ -6,9 +6,10 @@ use drydock_proto::ecs::{
     SubmitTaskStateChangeRequest,
 };
 
+use super::identifiers::{self, Kind};
 use super::{required, well_formed};
-use crate::error::AwsError;
-use crate::error::Origin::Aws;
+use crate::error::Origin::{Aws, Gap};
+use crate::error::{AwsError, ExceptionName};
 use crate::status::{ContainerStatus, TaskStatus};
 
 /// Attachments that one request may name.
@@ -21,12 +22,28 @@ pub const REASON_CHARS_MAX: usize = 1_024;
 pub const ATTACHMENT_STATUSES: [&str; 8] =
     ["PRECREATED", "CREATED", "ATTACHING", "ATTACHED", "DETACHING", "DETACHED", "DELETED", "FAILED"];
 
+/// Stands for the status of a report that has none. No status goes back, so reporting the first status changes nothing.
+pub const UNCHANGED_STATUS: TaskStatus = TaskStatus::Provisioning;
+
+/// The refusal of a report about a container that its task lacks.
+#[must_use]
+pub fn no_container(name: &str, task: &str) -> AwsError {
+    let text = format!("Unable to find container {name} for task {}", crate::arn::short_name(task));
+    AwsError::invalid_parameter(Aws, text)
+}
+
 /// DiscoverPollEndpoint.
 ///
 /// # Errors
 /// `InvalidParameterException`.
 pub fn discover_poll_endpoint(request: &DiscoverPollEndpointRequest) -> Result<(), AwsError> {
-    well_formed(request)
+    well_formed(request)?;
+    let id = request.container_instance();
+    if id.is_empty() || id.starts_with("arn:") {
+        return Ok(());
+    }
+    let checked = identifiers::check(Kind::ContainerInstance, None, id);
+    checked.map_err(|error| AwsError { name: ExceptionName::Client, ..error })
 }
 
 /// SubmitTaskStateChange: the status that the task has got to.
@@ -38,7 +55,7 @@ pub fn submit_task_state_change(request: &SubmitTaskStateChangeRequest) -> Resul
     required("task", &request.task)?;
     if request.containers.len() > CONTAINERS_MAX {
         return Err(AwsError::invalid_parameter(
-            Aws,
+            Gap,
             format!("containers cannot have more than {CONTAINERS_MAX} elements."),
         ));
     }
@@ -51,7 +68,10 @@ pub fn submit_task_state_change(request: &SubmitTaskStateChangeRequest) -> Resul
         container_status(required("status", &agent.status)?)?;
     }
     attachments(request.attachments.iter().map(|change| (change.attachment_arn(), change.status())))?;
-    let text = required("status", &request.status)?;
+    let text = request.status();
+    if text.is_empty() {
+        return Ok(UNCHANGED_STATUS);
+    }
     text.to_ascii_uppercase().parse().map_err(|_| no_status(text))
 }
 
@@ -81,14 +101,14 @@ pub fn submit_attachment_state_changes(request: &SubmitAttachmentStateChangesReq
 fn attachments<'a>(changes: impl ExactSizeIterator<Item = (&'a str, &'a str)>) -> Result<(), AwsError> {
     if changes.len() > ATTACHMENTS_MAX {
         let text = format!("attachments cannot have more than {ATTACHMENTS_MAX} elements.");
-        return Err(AwsError::invalid_parameter(Aws, text));
+        return Err(AwsError::invalid_parameter(Gap, text));
     }
     for (arn, status) in changes {
         if arn.is_empty() {
             return Err(AwsError::invalid_parameter(Aws, "attachmentArn cannot be empty."));
         }
         if !ATTACHMENT_STATUSES.contains(&status) {
-            return Err(no_status(status));
+            return Err(AwsError::invalid_parameter(Aws, "attachmentStatus should be one of [ATTACHED]"));
         }
     }
     Ok(())

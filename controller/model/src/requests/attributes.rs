@@ -4,7 +4,7 @@ use drydock_proto::ecs::{Attribute, DeleteAttributesRequest, ListAttributesReque
 
 use super::{page, required, well_formed};
 use crate::error::AwsError;
-use crate::error::Origin::Aws;
+use crate::error::Origin::{Aws, Gap};
 use crate::pagination::Page;
 
 /// Attributes of one request, and custom attributes of one resource.
@@ -76,7 +76,7 @@ fn check(attribute: &Attribute) -> Result<(), AwsError> {
         return Err(AwsError::invalid_parameter(Aws, format!("Invalid attribute name '{name}'.")));
     }
     if is_built_in(name) {
-        return Err(AwsError::invalid_parameter(Aws, format!("The attribute '{name}' is built in.")));
+        return Err(AwsError::invalid_parameter(Gap, format!("The attribute '{name}' is built in.")));
     }
     let target = required("targetId", &attribute.target_id)?;
     if attribute.target_type() != TargetType::ContainerInstance && !target.starts_with("arn:") {

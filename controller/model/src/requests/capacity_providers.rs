@@ -58,9 +58,6 @@ pub fn create_capacity_provider(request: &CreateCapacityProviderRequest) -> Resu
         required("cluster", &request.cluster)?;
         return managed_instances::created(provider).map(|_| name);
     }
-    if !request.cluster().is_empty() {
-        return Err(AwsError::invalid_parameter(Aws, "cluster can be specified only with a managedInstancesProvider."));
-    }
     let Some(provider) = &request.auto_scaling_group_provider else {
         return Err(AwsError::invalid_parameter(Aws, "autoScalingGroupProvider must be specified."));
     };
@@ -240,11 +237,17 @@ fn check_scaling(scaling: Option<&ManagedScaling>) -> Result<(), AwsError> {
     let Some(scaling) = scaling else { return Ok(()) };
     let bounded = |what: &str, value: Option<i32>, from: i32, to: i32| match value {
         Some(value) if !(from..=to).contains(&value) => {
-            Err(AwsError::invalid_parameter(Aws, format!("{what} must be between {from} and {to}.")))
+            Err(AwsError::client(Aws, format!("{what} must be between {from} and {to}.")))
         }
         _ => Ok(()),
     };
-    bounded("targetCapacity", scaling.target_capacity, 1, 100)?;
+    if scaling.target_capacity.is_some_and(|percent| !(1..=100).contains(&percent)) {
+        return Err(AwsError::client(
+            Aws,
+            "The managed scaling target capacity value is invalid. Specify an integer greater than 0 and less than or equal to \
+             100 and try again.",
+        ));
+    }
     bounded("minimumScalingStepSize", scaling.minimum_scaling_step_size, 1, STEP_MAX)?;
     bounded("maximumScalingStepSize", scaling.maximum_scaling_step_size, 1, STEP_MAX)?;
     bounded("instanceWarmupPeriod", scaling.instance_warmup_period, 0, WARMUP_SECONDS_MAX)?;

@@ -85,5 +85,9 @@ pub fn update_container_instances_state(request: &UpdateContainerInstancesStateR
 /// `InvalidParameterException`.
 pub fn update_container_agent(request: &UpdateContainerAgentRequest) -> Result<(), AwsError> {
     let instance = required("containerInstance", &request.container_instance)?;
+    let is_allowed = |letter: char| matches!(letter, 'a'..='f' | '0'..='9' | '-');
+    if !instance.starts_with("arn:") && !instance.chars().all(is_allowed) {
+        return Err(AwsError::invalid_parameter(Aws, "ContainerInstanceId must match ^[a-f0-9-]{1,36}$"));
+    }
     identifiers::check(Kind::ContainerInstance, request.cluster.as_deref(), instance)
 }

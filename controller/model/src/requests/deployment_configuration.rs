@@ -8,7 +8,7 @@ use drydock_proto::ecs::{
 
 use crate::deployment::{BAKE_MINUTES_MAX, CANARY_MIN, HOOK_TIMEOUT_MINUTES_MAX, STEP_MIN, percent, strategy, tenths};
 use crate::error::AwsError;
-use crate::error::Origin::Aws;
+use crate::error::Origin::{Aws, Gap};
 use crate::functions::function;
 
 /// Hooks of a service.
@@ -23,6 +23,11 @@ pub struct Deployed {
     pub daemon: bool,
     /// The deployment controller is ECS.
     pub by_ecs: bool,
+}
+
+/// Refuses what Drydock can't do, or limits, while AWS may accept it.
+fn unsupported<T>(text: impl Into<String>) -> Result<T, AwsError> {
+    Err(AwsError::invalid_parameter(Gap, text))
 }
 
 fn refuse<T>(text: impl Into<String>) -> Result<T, AwsError> {
@@ -65,7 +70,7 @@ pub fn check_given(given: &DeploymentConfiguration) -> Result<(), AwsError> {
     }
     let hooks = given.lifecycle_hooks.as_ref().map_or(&[][..], |list| &list.items);
     if hooks.len() > HOOKS_MAX {
-        return refuse(format!("lifecycleHooks cannot have more than {HOOKS_MAX} elements."));
+        return unsupported(format!("lifecycleHooks cannot have more than {HOOKS_MAX} elements."));
     }
     hooks.iter().try_for_each(check_hook)
 }
@@ -83,7 +88,7 @@ pub fn check_whole(whole: &DeploymentConfiguration, service: Deployed) -> Result
         return refuse(format!("The {name} deployment strategy is only supported with the ECS deployment controller."));
     }
     if !rolling && service.daemon {
-        return refuse(format!("The {name} deployment strategy is not supported for services of type DAEMON."));
+        return unsupported(format!("The {name} deployment strategy is not supported for services of type DAEMON."));
     }
     if whole.deployment_circuit_breaker.as_ref().is_some_and(enabled) && !service.by_ecs {
         return refuse("The deployment circuit breaker can only be used with the ECS deployment controller.");
@@ -95,7 +100,7 @@ pub fn check_whole(whole: &DeploymentConfiguration, service: Deployed) -> Result
         return refuse("canaryConfiguration is only valid when the deployment strategy is CANARY.");
     }
     if rolling && whole.lifecycle_hooks.as_ref().is_some_and(|list| !list.items.is_empty()) {
-        return refuse("lifecycleHooks are not valid when the deployment strategy is ROLLING.");
+        return unsupported("lifecycleHooks are not valid when the deployment strategy is ROLLING.");
     }
     match whole.early_success_criteria.as_ref().filter(|criteria| criteria.enable == Some(true)) {
         Some(_) if !(rolling && service.by_ecs) => {
@@ -202,12 +207,12 @@ fn check_function_hook(hook: &DeploymentLifecycleHook) -> Result<(), AwsError> {
     function(target)?;
     let details = hook.hook_details.as_ref().map_or("{}", |details| &details.json);
     if details.len() > HOOK_DETAILS_BYTES_MAX {
-        return refuse(format!("hookDetails can have at most {HOOK_DETAILS_BYTES_MAX} bytes."));
+        return unsupported(format!("hookDetails can have at most {HOOK_DETAILS_BYTES_MAX} bytes."));
     }
     // By gRPC any text may come.
     match serde_json::from_str::<serde_json::Map<String, serde_json::Value>>(details) {
         Ok(_) => Ok(()),
-        Err(_) => refuse("hookDetails must be a JSON object."),
+        Err(_) => unsupported("hookDetails must be a JSON object."),
     }
 }
 
@@ -216,9 +221,6 @@ fn check_pause_hook(hook: &DeploymentLifecycleHook) -> Result<(), AwsError> {
         [DeploymentLifecycleHookStage::TestTrafficShift, DeploymentLifecycleHookStage::ProductionTrafficShift];
     if hook.lifecycle_stages().any(|stage| lambda_only.contains(&stage)) {
         return refuse("PAUSE hooks cannot be configured at TEST_TRAFFIC_SHIFT or PRODUCTION_TRAFFIC_SHIFT.");
-    }
-    if hook.hook_target_arn.is_some() || hook.role_arn.is_some() || hook.hook_details.is_some() {
-        return refuse("hookTargetArn, roleArn and hookDetails are not valid for a PAUSE hook.");
     }
     Ok(())
 }

@@ -45,10 +45,6 @@ pub fn update_task_protection(request: &UpdateTaskProtectionRequest) -> Result<O
         Some(minutes) if minutes > EXPIRES_MAX_MINUTES => {
             Err(AwsError::invalid_parameter(Aws, format!("expiresInMinutes must be at most {EXPIRES_MAX_MINUTES}")))
         }
-        Some(_) if !enabled => Err(AwsError::invalid_parameter(
-            Aws,
-            "expiresInMinutes may only be specified where protectionEnabled is true.",
-        )),
         given => Ok(enabled.then(|| given.map_or(EXPIRES_DEFAULT_MINUTES, i32::unsigned_abs))),
     }
 }

@@ -84,7 +84,7 @@ impl Document {
         }
         match serde_json::from_str(text) {
             Ok(Value::Object(members)) => Ok(Self(members)),
-            _ => Err(AwsError::client(Aws, "The instance identity document is not valid JSON.")),
+            _ => Err(AwsError::invalid_parameter(Aws, "An identity document was provided, but not valid.")),
         }
     }
 
@@ -249,7 +249,7 @@ mod tests {
             (with(vec![resource("WIND", Some(1), &[])], ""), "Unknown resource: WIND."),
             (with(vec![resource("PORTS", None, &["x"])], ""), "\"x\" is no port."),
             (with(vec![resource("GPU", None, &[""])], ""), "A GPU must have an id."),
-            (with(Vec::new(), "[1]"), "The instance identity document is not valid JSON."),
+            (with(Vec::new(), "[1]"), "An identity document was provided, but not valid."),
         ];
         for (request, text) in table {
             assert_eq!(register_container_instance(&request).unwrap_err().message, text);

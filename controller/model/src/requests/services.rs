@@ -79,6 +79,12 @@ fn drop_empty_configuration(given: &mut Option<DeploymentConfiguration>) {
     unset(given);
 }
 
+/// The refusal of a REPLICA service without a count.
+#[must_use]
+pub fn no_desired_count() -> AwsError {
+    AwsError::invalid_parameter(Aws, "DesiredCount is missing")
+}
+
 /// CreateService.
 ///
 /// # Errors
@@ -110,10 +116,7 @@ pub fn create_service(request: &CreateServiceRequest) -> Result<(), AwsError> {
         required("taskDefinition", &request.task_definition)?;
     }
     if request.desired_count.is_none() && !is_daemon && !external {
-        return Err(AwsError::invalid_parameter(
-            Aws,
-            "desiredCount must be specified for the scheduling strategy REPLICA.",
-        ));
+        return Err(no_desired_count());
     }
     check_counts(request.desired_count, request.health_check_grace_period_seconds)?;
     check_client_token(request.client_token.as_deref(), CLIENT_TOKEN_CHARS_MAX)?;

@@ -10,7 +10,8 @@ use drydock_proto::ecs::{
 use super::{check_client_token, check_launch_type, check_network, required, well_formed};
 use crate::arn::{EcsArn, Resource};
 use crate::error::AwsError;
-use crate::error::Origin::Aws;
+use crate::error::Origin::{Aws, Gap};
+use crate::rules::Rules;
 use crate::scale::Percent;
 use crate::{fargate, refusals, tags};
 
@@ -145,7 +146,10 @@ pub fn create_external_service(request: &CreateServiceRequest) -> Result<(), Aws
 pub fn create_code_deploy_service(request: &CreateServiceRequest) -> Result<(), AwsError> {
     let text = match request.load_balancers.as_slice() {
         [one] if one.advanced_configuration.is_none() => return check_own_deployments(request, "CODE_DEPLOY"),
-        [_] => "advancedConfiguration can't be used with the CODE_DEPLOY deployment controller.",
+        [_] => {
+            let text = "advancedConfiguration can't be used with the CODE_DEPLOY deployment controller.";
+            return Err(AwsError::invalid_parameter(Gap, text));
+        }
         _ => "Services with a CODE_DEPLOY deployment controller must have exactly one load balancer.",
     };
     Err(AwsError::invalid_parameter(Aws, text))
@@ -153,26 +157,25 @@ pub fn create_code_deploy_service(request: &CreateServiceRequest) -> Result<(), 
 
 /// Refuses what only ECS's own deployments have.
 fn check_own_deployments(request: &CreateServiceRequest, controller: &str) -> Result<(), AwsError> {
-    let of_deployments = [
-        (
-            "Availability Zone rebalancing",
-            request.availability_zone_rebalancing() == AvailabilityZoneRebalancing::Enabled,
-        ),
-        (
-            "Service Connect",
-            request.service_connect_configuration.as_ref().is_some_and(|connect| connect.enabled == Some(true)),
-        ),
-        ("volumeConfigurations", !request.volume_configurations.is_empty()),
-        ("monitoring", request.monitoring.as_ref().is_some_and(|given| !given.metric_configurations.is_empty())),
-    ];
-    let of_deployments = of_deployments.iter().find(|(_, given)| *given).map(|(what, _)| *what);
-    match of_deployments.or(request.deployment_configuration.as_ref().and_then(of_ecs_deployments)) {
-        Some(what) => Err(AwsError::invalid_parameter(
-            Aws,
+    let has_service_connect = request.service_connect_configuration.as_ref().is_some_and(|connect| connect.enabled());
+    let refusal = |origin, what: &str| {
+        AwsError::invalid_parameter(
+            origin,
             format!("{what} can't be used with the {controller} deployment controller."),
-        )),
-        None => Ok(()),
+        )
+    };
+    let of_deployments = request.deployment_configuration.as_ref().and_then(of_ecs_deployments);
+    if let Some(what) = has_service_connect.then_some("Service Connect").or(of_deployments) {
+        return Err(refusal(Aws, what));
     }
+    // Task sets don't get these settings here, but nothing says that AWS refuses them.
+    if !request.volume_configurations.is_empty() {
+        return Err(refusal(Gap, "volumeConfigurations"));
+    }
+    if request.monitoring.as_ref().is_some_and(|given| !given.metric_configurations.is_empty()) {
+        return Err(refusal(Gap, "monitoring"));
+    }
+    Ok(())
 }
 
 /// The member of a deployment configuration that has a meaning for ECS's own deployments alone.
@@ -193,14 +196,15 @@ fn of_ecs_deployments(given: &DeploymentConfiguration) -> Option<&'static str> {
 }
 
 /// UpdateService of a service whose tasks come from task sets: only the desired count, the grace period, placement and the
-/// tag options are the service's own (AWS's documentation of UpdateService); with CODE_DEPLOY also the percentages of its
-/// deployment configuration, and ECS Exec for the next task set.
+/// tag options are the service's own (AWS's documentation of UpdateService); so is ECS Exec for the next task set, and
+/// with CODE_DEPLOY the percentages of its deployment configuration.
 ///
 /// # Errors
 /// `InvalidParameterException`.
 pub fn update_service_of_task_sets(
     request: &UpdateServiceRequest,
     controller: Option<&DeploymentController>,
+    rules: Rules,
 ) -> Result<(), AwsError> {
     let by_code_deploy = is_code_deploy(controller);
     let (which, advice) = if by_code_deploy {
@@ -225,17 +229,19 @@ pub fn update_service_of_task_sets(
             "Cannot force a new deployment on services with {which} deployment controller. {advice}"
         ));
     }
+    // Deployment tools repeat settings that are off or empty, which earlier releases refused.
+    let is_earlier = rules < Rules::Recorded;
+    let rebalances = request.availability_zone_rebalancing() == AvailabilityZoneRebalancing::Enabled;
+    let connect = request.service_connect_configuration.as_ref();
+    let (volumes, lattice) = (request.volume_configurations.as_ref(), request.vpc_lattice_configurations.as_ref());
     let configuration = request.deployment_configuration.as_ref();
     let of_deployments = [
         ("deployment configuration", !by_code_deploy && configuration.is_some()),
-        (
-            "Availability Zone rebalancing",
-            request.availability_zone_rebalancing() == AvailabilityZoneRebalancing::Enabled,
-        ),
-        ("the execute command option", !by_code_deploy && request.enable_execute_command.is_some()),
-        ("Service Connect", request.service_connect_configuration.is_some()),
-        ("volume configurations", request.volume_configurations.is_some()),
-        ("VPC Lattice configurations", request.vpc_lattice_configurations.is_some()),
+        ("Availability Zone rebalancing", is_earlier && rebalances),
+        ("the execute command option", is_earlier && !by_code_deploy && request.enable_execute_command.is_some()),
+        ("Service Connect", connect.is_some_and(|connect| is_earlier || connect.enabled())),
+        ("volume configurations", volumes.is_some_and(|list| is_earlier || !list.items.is_empty())),
+        ("VPC Lattice configurations", lattice.is_some_and(|list| is_earlier || !list.items.is_empty())),
     ];
     let of_deployments = of_deployments.iter().find(|(_, given)| *given).map(|(what, _)| *what);
     match of_deployments.or(configuration.and_then(of_ecs_deployments)) {

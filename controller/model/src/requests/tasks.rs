@@ -10,7 +10,7 @@ use drydock_proto::ecs::{
 use super::identifiers::{self, Kind};
 use super::{check_client_token, check_network, listed, page, required, well_formed};
 use crate::error::AwsError;
-use crate::error::Origin::Aws;
+use crate::error::Origin::{Aws, Gap};
 use crate::pagination::Page;
 use crate::rules::Rules;
 use crate::task_definition::{EC2_CPU, EPHEMERAL_STORAGE_GIB};
@@ -52,7 +52,7 @@ pub fn run_task(request: &RunTaskRequest) -> Result<u32, AwsError> {
     }
     capacity::check_strategy(&request.capacity_provider_strategy)?;
     super::check_is_selectable(request.launch_type())?;
-    check_started_by(Rules::Wider, request.started_by.as_deref())?;
+    check_started_by(Rules::Recorded, request.started_by.as_deref())?;
     check_group(request.group.as_deref())?;
     check_client_token(request.client_token.as_deref(), CLIENT_TOKEN_CHARS_MAX)?;
     check_network(request.network_configuration.as_ref())?;
@@ -75,7 +75,7 @@ pub fn start_task(request: &StartTaskRequest) -> Result<(), AwsError> {
     required("taskDefinition", &request.task_definition)?;
     listed("Container Instances", &request.container_instances, 1, START_MAX)?;
     identifiers::check_all(Kind::ContainerInstance, request.cluster.as_deref(), &request.container_instances)?;
-    check_started_by(Rules::Wider, request.started_by.as_deref())?;
+    check_started_by(Rules::Recorded, request.started_by.as_deref())?;
     check_group(request.group.as_deref())?;
     check_network(request.network_configuration.as_ref())?;
     tags::check(&request.tags)?;
@@ -185,7 +185,7 @@ fn check_overrides(overrides: &TaskOverride) -> Result<(), AwsError> {
     for container in &overrides.container_overrides {
         let name = required("containerOverrides.name", &container.name)?;
         if !seen.insert(name) {
-            return Err(AwsError::invalid_parameter(Aws, format!("Duplicate override for container '{name}'.")));
+            return Err(AwsError::invalid_parameter(Gap, format!("Duplicate override for container '{name}'.")));
         }
         let sizes = [container.memory, container.memory_reservation];
         if container.cpu.is_some_and(|cpu| cpu < 0) || sizes.into_iter().flatten().any(|mib| mib < 1) {

@@ -6,6 +6,7 @@ use drydock_proto::ecs::{Compatibility, ContainerDefinition, LogDriver, NetworkM
 use drydock_proto::json::WireEnum as _;
 
 use super::{Facts, has_execution_role};
+use crate::doubts::Doubtful as _;
 use crate::error::AwsError;
 use crate::error::Origin::{Aws, Gap};
 use crate::rules::Rules;
@@ -49,11 +50,13 @@ pub(super) fn check(facts: &Facts<'_>) -> Result<Vec<Compatibility>, AwsError> {
 fn check_external(facts: &Facts<'_>) -> Result<(), AwsError> {
     let request = facts.request;
     let mut ports = request.container_definitions.iter().flat_map(|container| &container.port_mappings);
+    // A definition that requires EXTERNAL gets it despite its named ports, with a hint.
+    let has_named_ports = request.doubt().is_none() && ports.any(|port| facts.rules.is_given(port.name.as_ref()));
     let unsupported = [
         (facts.network == NetworkMode::Awsvpc, "networkMode awsvpc"),
         (request.proxy_configuration.is_some(), "proxyConfiguration"),
         (request.volumes.iter().any(|volume| volume.efs_volume_configuration.is_some()), "efsVolumeConfiguration"),
-        (ports.any(|port| facts.rules.is_given(port.name.as_ref())), "Service Connect"),
+        (has_named_ports, "Service Connect"),
     ];
     none_of(&unsupported, |what| format!("The EXTERNAL launch type does not support {what}."))
 }
@@ -188,6 +191,6 @@ pub(super) fn is_ecr(rules: Rules, image: &str) -> bool {
     let registry = image.split('/').next().unwrap_or_default();
     match rules {
         Rules::First => registry.contains(".dkr.ecr.") && registry.contains(".amazonaws.com"),
-        Rules::Accounts | Rules::Stricter | Rules::Wider => registry::is_ecr(image),
+        Rules::Accounts | Rules::Stricter | Rules::Wider | Rules::Recorded => registry::is_ecr(image),
     }
 }

@@ -310,6 +310,9 @@ pub(crate) fn check_resource_requirements(container: &ContainerDefinition) -> Re
     for requirement in &container.resource_requirements {
         // An InferenceAccelerator is refused before: see the refusals.
         gpus += usize::from(requirement.r#type() == ResourceType::Gpu);
+        if requirement.value() == "ALL" {
+            return Err(AwsError::unsupported("The GPU requirement ALL isn't supported. Give the number of GPUs."));
+        }
         let count = requirement.value.as_deref().and_then(|value| value.parse::<u16>().ok());
         if count.is_none_or(|count| count == 0) || requirement.r#type() == ResourceType::Unspecified {
             return Err(setting(

@@ -125,7 +125,7 @@ pub(super) fn check(container: &ContainerDefinition, facts: &Facts<'_>) -> Resul
 fn check_capabilities(list: &str, names: &[String], rules: Rules) -> Result<(), AwsError> {
     let bare = |name: &String| match rules {
         Rules::First => name.strip_prefix("CAP_").unwrap_or(name).to_owned(),
-        Rules::Accounts | Rules::Stricter | Rules::Wider => name.clone(),
+        Rules::Accounts | Rules::Stricter | Rules::Wider | Rules::Recorded => name.clone(),
     };
     let unknown: Vec<&str> =
         names.iter().filter(|name| !CAPABILITIES.contains(&bare(name).as_str())).map(String::as_str).collect();
@@ -151,11 +151,11 @@ fn check_parameters(container: &ContainerDefinition, linux: &LinuxParameters, ru
     }
     let is_path = |path: &Option<String>| path.as_deref().is_some_and(|path| path.starts_with('/'));
     if !linux.devices.iter().all(|device| is_path(&device.host_path)) {
-        return Err(setting(Aws, container, "A device must have an absolute 'hostPath'."));
+        return Err(setting(Gap, container, "A device must have an absolute 'hostPath'."));
     }
     for tmpfs in &linux.tmpfs {
         if !is_path(&tmpfs.container_path) {
-            return Err(setting(Aws, container, "A tmpfs must have an absolute 'containerPath'."));
+            return Err(setting(Gap, container, "A tmpfs must have an absolute 'containerPath'."));
         }
         if tmpfs.size.is_none_or(|size| size < 1) {
             return Err(AwsError::client(
@@ -166,7 +166,7 @@ fn check_parameters(container: &ContainerDefinition, linux: &LinuxParameters, ru
         check_mount_options(&tmpfs.mount_options, rules)?;
     }
     if linux.shared_memory_size.is_some_and(|size| size < 1) {
-        return Err(setting(Aws, container, "'sharedMemorySize' must be at least 1 MiB."));
+        return Err(setting(Gap, container, "'sharedMemorySize' must be at least 1 MiB."));
     }
     if linux.max_swap.is_some_and(|swap| swap < 0) {
         return Err(setting(Aws, container, "'maxSwap' must not be negative."));
@@ -194,7 +194,7 @@ fn check_ulimits(container: &ContainerDefinition, fargate: bool) -> Result<(), A
             return Err(setting(Aws, container, "A ulimit must have 'name', 'softLimit' and 'hardLimit'."));
         };
         if ulimit.name() == UlimitName::Unspecified || !seen.insert(ulimit.name()) {
-            return Err(setting(Aws, container, "The names of ulimits must be given, each once."));
+            return Err(setting(Gap, container, "The names of ulimits must be given, each once."));
         }
         if soft < -1 || hard < -1 {
             return Err(setting(Aws, container, "A ulimit's limits must be -1 or more."));

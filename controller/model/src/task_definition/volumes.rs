@@ -8,7 +8,7 @@ use drydock_proto::ecs::{
 };
 
 use super::setting;
-use crate::error::Origin::Aws;
+use crate::error::Origin::{Aws, Gap};
 use crate::error::{AwsError, ExceptionName};
 use crate::names;
 use crate::rules::Rules;
@@ -23,7 +23,7 @@ pub(super) fn check(request: &RegisterTaskDefinitionRequest, rules: Rules) -> Re
         let name = volume.name.as_deref().unwrap_or_default();
         names::check(ExceptionName::Client, "Volume.name", name)?;
         if !seen.insert(name) {
-            return Err(AwsError::client(Aws, format!("Duplicate volume name '{name}'.")));
+            return Err(AwsError::client(Gap, format!("Duplicate volume name '{name}'.")));
         }
         check_kind(volume, rules)?;
     }

@@ -140,7 +140,8 @@ pub fn explain_task(view: &State, key: TaskKey, now: Millis) -> Option<TaskExpla
     let row = view.task(key)?;
     let mut desk = Desk::new(view, now, 0, PLAN_CHANGES_MAX);
     let stops = row.desired_status == DesiredStatus::Stopped || row.is_stopped();
-    let ending = stops.then(|| Ending { decider: decider(row), at: row.times.stopping_at.or(row.times.stopped_at) });
+    let ending =
+        stops.then(|| Ending { decider: decider(view, row), at: row.times.stopping_at.or(row.times.stopped_at) });
     let dependencies = dependencies::of_task(view, row);
     Some(TaskExplanation { task: key, waits: waits(&mut desk, row), ending, dependencies })
 }
@@ -192,15 +193,24 @@ fn of_standing(standing: &Standing) -> Option<TaskWait> {
     }
 }
 
+/// The id of the deployment that was the newest when a task was told to stop.
+fn replacing_deployment(view: &State, row: &TaskRow) -> Option<u64> {
+    let stopping_at = row.times.stopping_at?;
+    let earlier = view.deployments(row.service?.service).filter(|deployment| deployment.created_at <= stopping_at);
+    earlier.max_by_key(|deployment| deployment.key.number).map(|deployment| deployment.id)
+}
+
 /// Where no decision of the controllers is kept, it was the agent's, a user's, or one of before they were kept.
-fn decider(row: &TaskRow) -> Option<Decider> {
+fn decider(view: &State, row: &TaskRow) -> Option<Decider> {
     let code = row.stop_code?;
-    // Which deployment it was is in the reason alone: ECS names it there.
+    // ECS's reason names the task's own deployment, or in earlier releases the one that stopped it.
     let deployment = || texts::scaling_deployment(row.stopped_reason());
     Some(match (row.stop_cause, code) {
         (Some(StopCause::ServiceDeleted), _) => Decider::ServiceDeleted,
         (Some(StopCause::ScaledIn), _) => Decider::ScaledIn { deployment: deployment()? },
-        (Some(StopCause::Deployment), _) => Decider::Deployment { deployment: deployment()? },
+        (Some(StopCause::Deployment), _) => {
+            Decider::Deployment { deployment: replacing_deployment(view, row).or_else(deployment)? }
+        }
         (Some(StopCause::Drained), _) => Decider::Drained,
         (Some(StopCause::HealthChecks), _) => Decider::HealthChecks,
         (Some(StopCause::StartDeadline), _) => Decider::StartDeadline,

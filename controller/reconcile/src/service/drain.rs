@@ -6,12 +6,12 @@ use drydock_state::Change;
 use drydock_state::plan::{SetService, StopTask};
 use drydock_state::row::ServiceRow;
 
-use super::{CHANGES_BESIDE_TASKS, texts, waits};
+use super::writer::scaling_reason;
+use super::{CHANGES_BESIDE_TASKS, waits};
 use crate::desk::Desk;
 
 /// Returns whether all that can be done now is in the plan.
 pub(super) fn drain(desk: &mut Desk<'_>, service: &ServiceRow) -> bool {
-    let number = desk.view.deployment(service.primary_key()).map_or(0, |row| row.id);
     let mut whole = true;
     for task in desk.view.live_tasks_of(service.key) {
         if task.desired_status == DesiredStatus::Stopped {
@@ -21,9 +21,7 @@ pub(super) fn drain(desk: &mut Desk<'_>, service: &ServiceRow) -> bool {
             whole = false;
             break;
         }
-        let task_set = task.service.and_then(|owner| desk.view.task_set(service.key.task_set(owner.deployment)));
-        let number = task_set.map_or(number, |row| row.id);
-        let (code, reason) = (StopCode::ServiceSchedulerInitiated, texts::scaling(number));
+        let (code, reason) = (StopCode::ServiceSchedulerInitiated, scaling_reason(desk, service, task));
         desk.end(
             task.key,
             Change::StopTask(StopTask { task: task.key, code, reason, cause: Some(StopCause::ServiceDeleted) }),

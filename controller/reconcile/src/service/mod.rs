@@ -340,10 +340,14 @@ fn not_before(desk: &Desk<'_>, service: &ServiceRow, primary: &DeploymentRow, fa
 
 /// `in_time`: neither a back-off nor the breaker holds the target.
 fn shape(service: &ServiceRow, rows: Rows<'_>, in_time: bool, desired: u32) -> Shape {
+    let lower = rolling::lower_bound(desired, service.minimum_healthy_percent());
+    let upper = rolling::upper_bound(desired, service.maximum_percent());
     Shape {
         desired,
-        lower: rolling::lower_bound(desired, service.minimum_healthy_percent()),
-        upper: rolling::upper_bound(desired, service.maximum_percent()),
+        lower,
+        upper,
+        // A task that never starts must leave room for the new revision.
+        keeps_starters: rows.completed.is_none() && lower < upper,
         target_may_start: in_time && deployment::may_start(rows.primary),
         target_at_most: u32::MAX,
         launches: u32::MAX,

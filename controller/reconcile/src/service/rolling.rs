@@ -91,6 +91,9 @@ pub struct Shape {
     /// Tasks of the source revision that have ended by themselves since the deployment began, and that no other of it has
     /// replaced yet; those on their way to it haven't.
     pub source_lost: u32,
+    /// Whether tasks of earlier revisions that are still starting may fill up the minimum, as a source's do. That holds until a
+    /// deployment has completed, because they may be the only tasks that will ever work.
+    pub keeps_starters: bool,
     /// Tasks past RUNNING that aren't STOPPED: their containers may still be there, so that they count against `upper`.
     pub ending: Ending,
 }
@@ -389,8 +392,15 @@ impl<'a, 'b> Ledger<'a, 'b> {
     fn stop_needless_starters(&mut self, moves: &mut Moves) -> (u32, u32) {
         let serving = self.targets_healthy
             + self.count(|slot| !stays(slot) && matches!(slot.stage, Stage::Warming | Stage::Healthy));
-        let filling =
-            |slot: &Slot<'_>| slot.generation == Generation::Source && !slot.displaced && slot.stage == Stage::Starting;
+        let keeps_starters = self.shape.keeps_starters;
+        let filling = |slot: &Slot<'_>| {
+            let may_fill = match slot.generation {
+                Generation::Source => true,
+                Generation::Abandoned => keeps_starters,
+                Generation::Target => false,
+            };
+            may_fill && !slot.displaced && slot.stage == Stage::Starting
+        };
         // A deployment takes tasks of the source away by its own steps alone (rule 2.3): what dies is replaced.
         let lost = self.shape.source_lost.min(self.shape.desired.saturating_sub(serving));
         let needed = self.shape.lower.saturating_sub(serving);

@@ -125,6 +125,7 @@ impl<'a> Look<'a> {
         };
         let rests = Rests::of(&self.tasks, row.key.number, desk.now);
         let shape = Shape {
+            keeps_starters: false,
             desired: wanted,
             lower: rolling::lower_bound(wanted, self.service.minimum_healthy_percent()),
             upper: rolling::upper_bound(wanted, self.service.maximum_percent()),

@@ -2,10 +2,11 @@
 //! it is applied: the service's row first (later changes raise its version), then tasks, then the deployment, then what
 //! is said about it.
 
+use drydock_model::reasons::StopReason;
 use drydock_model::status::{StopCause, StopCode, TaskStatus};
 use drydock_state::event::Level;
 use drydock_state::plan::{EmitServiceAction, PutServiceEvent, SetDeployment, SetService, StopTask};
-use drydock_state::row::{HookRow, RolloutState, ServiceProgress, TaskRow};
+use drydock_state::row::{HookRow, RolloutState, ServiceProgress, ServiceRow, TaskRow};
 use drydock_state::{Change, Millis, RevisionKey, ServiceKey, TaskKey, TaskSetKey};
 
 use super::deployment::{Look, TASKS_FAILED, Then, Turn};
@@ -102,6 +103,17 @@ pub(super) fn next_wake(before: Option<Millis>, wanted: Option<Millis>, now: Mil
     }
 }
 
+/// ECS names the deployment or task set that started a task, even if a later deployment stops the task.
+pub(super) fn scaling_reason(desk: &Desk<'_>, service: &ServiceRow, task: &TaskRow) -> String {
+    let id_of = |number: u64| {
+        let task_set = desk.view.task_set(service.key.task_set(number)).map(|row| row.id);
+        task_set.or_else(|| desk.view.deployment(service.key.deployment(number)).map(|row| row.id))
+    };
+    // A service that has left the ECS controller has lost its earlier deployments.
+    let id = task.service.and_then(|owner| id_of(owner.deployment)).or_else(|| id_of(service.primary_deployment));
+    texts::scaling(id.unwrap_or(0))
+}
+
 /// Returns the tasks that were RUNNING, but for those that rebalancing stops.
 fn write_stops(desk: &mut Desk<'_>, case: &Case<'_>, moves: &Moves) -> Vec<TaskKey> {
     let mut running = Vec::new();
@@ -110,7 +122,7 @@ fn write_stops(desk: &mut Desk<'_>, case: &Case<'_>, moves: &Moves) -> Vec<TaskK
         let reason = match why {
             Why::Unhealthy => health::unhealthy(task),
             Why::Draining => texts::draining(&case.service.name),
-            Why::Scaling | Why::Unfit | Why::Rebalancing => texts::scaling(case.primary.id),
+            Why::Scaling | Why::Unfit | Why::Rebalancing => scaling_reason(desk, case.service, task),
         };
         let current = case.roster.slots.get(*at).is_some_and(|slot| slot.generation == Generation::Target);
         let cause = Some(cause(*why, current));
@@ -221,7 +233,19 @@ fn say_trouble(desk: &mut Desk<'_>, case: &Case<'_>) {
         say_unplaced(desk, key, why);
     }
     say_impaired(desk, key, case.failures.rounds, case.failures.grew);
+    if case.failures.grew {
+        report_failed_pull(desk, key);
+    }
     say_throttled(desk, key, case.late);
+}
+
+/// ECS counts an image that can't be pulled as a fault of the service's configuration.
+fn report_failed_pull(desk: &mut Desk<'_>, key: ServiceKey) {
+    let newest = desk.view.stopped_tasks_of(key).max_by_key(|task| task.times.status_since);
+    let reason = newest.map(|task| task.stopped_reason().to_owned());
+    if let Some(reason) = reason.filter(|reason| matches!(StopReason::of(reason), StopReason::CannotPull(_))) {
+        act(desk, key, Level::Error, "SERVICE_TASK_CONFIGURATION_FAILURE", &reason, Vec::new());
+    }
 }
 
 /// The scheduler's own limit: a service launches so many tasks a minute, and `late` wait for the next.

@@ -31,6 +31,10 @@ pub(super) fn refusal(operation: &str, error: &JsonError, body: &[u8]) -> Option
             Some(one_of("launch type", if operation.starts_with("List") { lists } else { others }))
         }
         ("ListServiceDeployments", "status") => Some(no_deployment_status(&given())),
+        ("ListAttributes", "targetType") => Some(AwsError::invalid_parameter(
+            Aws,
+            format!("Unexpected targetType '{}'.", given()["targetType"].as_str()?),
+        )),
         (_, path) if path.contains(".devices[") => no_permission(&given(), path),
         _ => None,
     }

@@ -2,6 +2,7 @@
 //! the groups of CloudWatch Logs.
 
 mod authorization;
+mod restrictions;
 pub mod secret_rules;
 pub mod session_target;
 mod stored;
@@ -11,7 +12,20 @@ use drydock_kit::{SCHEMA_CALLS, Service};
 
 /// The built-in APIs. Their writes are commands of the log, so this service has no operations.
 pub static SERVICE: Service = Service {
-    restrictions: &[&secret_rules::ROTATION_FUNCTION, &secret_rules::TOKEN],
+    restrictions: &[
+        &secret_rules::ROTATION_FUNCTION,
+        &secret_rules::TOKEN,
+        &restrictions::PROVIDER_OF_TASK,
+        &restrictions::EXTERNAL_COUNT,
+        &restrictions::DELETED_DEFINITION,
+        &restrictions::IDENTITY_DOCUMENT,
+        &restrictions::ATTRIBUTE_VALUE,
+        &restrictions::REPORTED_CONTAINER,
+        &restrictions::DOUBTED_SERVICE,
+        &restrictions::DOUBTED_DELETION,
+        &restrictions::DOUBTED_DEFINITION,
+        &restrictions::DOUBTED_PROTECTION,
+    ],
     stored: stored::KINDS,
     stored_in_tasks: stored::IN_TASKS,
     taggable: tagged::TAGGABLE,

@@ -74,9 +74,9 @@ fn first_mistake<'a>(query: &Query<'_>, request: &'a Value) -> Option<(&'a str, 
 }
 
 fn check_arn(query: &Query<'_>, kind: &str, arn: &str) -> Result<(), AwsError> {
-    let path = arns::path(query.scope, kind, arn)?;
+    arns::path(query.scope, kind, arn)?;
     if kind == arns::REVISION && !short_name(arn).split('-').map(str::len).eq(UUID_PARTS) {
         return Err(AwsError::invalid_parameter(Aws, format!("'{arn:.300}' is not a valid {kind} ARN.")));
     }
-    query.cluster(Some(arns::cluster_of(path))).map(drop)
+    Ok(())
 }

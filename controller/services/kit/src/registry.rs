@@ -23,7 +23,10 @@ use crate::{Leader, Write};
 /// The writes and documents that several services share.
 static SHARED: Service = Service {
     internal: &[(crate::functions::REPLY, |_, reply| Ok(Outcome::Answered(reply.to_vec())))],
-    kinds: &[DocumentKind::of::<drydock_proto::edge::Gateway>()],
+    kinds: &[
+        DocumentKind::of::<drydock_proto::edge::Gateway>(),
+        DocumentKind::of::<drydock_state::deleted_providers::DeletedCapacityProvider>(),
+    ],
     ..Service::new(&[], &[], |_| SCHEMA_STRICTER)
 };
 

@@ -1,5 +1,5 @@
 //! What an agent says over ECS's own API: RegisterContainerInstance and the Submit… operations. For clients that act as
-//! an agent of Amazon's; Drydock's own agents have sessions, and nobody else may speak for their tasks.
+//! an agent of Amazon's. Drydock's own agents have sessions, but as on AWS, a client may report on their tasks too.
 //!
 //! Such an instance counts as connected until it is deregistered: it has no session whose end could be told.
 
@@ -16,10 +16,11 @@ use drydock_model::status::{ContainerStatus, TaskStatus};
 use drydock_proto::ecs;
 
 use super::instance::Registered;
+use super::lifecycle::Why;
 use super::{Answer, Apply, Fail};
-use crate::command::{ContainerReport, RegisterInstance, ReportTimes, SCHEMA_ACCOUNTS, TaskReport};
+use crate::command::{ContainerReport, RegisterInstance, ReportTimes, SCHEMA_ACCOUNTS, SCHEMA_FAIR_STORES, TaskReport};
 use crate::key::Millis;
-use crate::outcome::Outcome;
+use crate::outcome::{Halt, Outcome};
 use crate::row::{API_RUNTIME, AttachmentRow, BindingRow, ClusterRow, ContainerRow, InstanceRow, TaskRow};
 
 impl Apply<'_> {
@@ -61,27 +62,32 @@ impl Apply<'_> {
         Ok(row)
     }
 
-    /// The task that an agent speaks of, on an instance without an agent of ours.
-    fn spoken_of(&self, cluster: Option<&str>, task: &str) -> Result<Arc<TaskRow>, AwsError> {
+    /// The task that an agent speaks of. `is_about_task`: the report isn't only about a container.
+    fn spoken_of(&self, cluster: Option<&str>, task: &str, is_about_task: bool) -> Result<Arc<TaskRow>, AwsError> {
         let cluster = self.agent_s_cluster(cluster)?;
         let row = self.find_task(&cluster, task);
         let row = row
             .ok_or_else(|| AwsError::invalid_parameter(Origin::missing(&task), "The referenced task was not found"))?;
-        if row.launch.launch_type == ecs::LaunchType::Fargate {
+        let is_earlier_entry = self.schema < SCHEMA_FAIR_STORES;
+        if row.launch.launch_type == ecs::LaunchType::Fargate && (is_about_task || is_earlier_entry) {
             let text = "Fargate task state changes from the agent must have the instance verified";
             return Err(AwsError::new(Aws, ExceptionName::AccessDenied, text));
         }
-        let instance = row.instance_key().and_then(|key| self.state.instance(key));
-        if !instance.is_some_and(|instance| instance.is_registered_by_api()) {
+        if is_earlier_entry && !self.is_on_api_instance(&row) {
             let text = "The task's container instance has an agent of its own: no other may speak for it.";
             return Err(AwsError::invalid_parameter(Gap, text));
         }
         Ok(row)
     }
 
+    fn is_on_api_instance(&self, task: &TaskRow) -> bool {
+        let instance = task.instance_key().and_then(|key| self.state.instance(key));
+        instance.is_some_and(|instance| instance.is_registered_by_api())
+    }
+
     pub(super) fn submit_task_state_change(&mut self, request: &ecs::SubmitTaskStateChangeRequest) -> Answer {
         let status = requests::submit_task_state_change(request)?;
-        let row = self.spoken_of(request.cluster.as_deref(), request.task.as_deref().unwrap_or_default())?;
+        let row = self.spoken_of(request.cluster.as_deref(), request.task(), true)?;
         let mut report = self.report_of(&row, status)?;
         report.stopped_reason = clipped(request.reason());
         report.times = ReportTimes {
@@ -102,21 +108,23 @@ impl Apply<'_> {
         let changes = request.attachments.iter().map(|change| (change.attachment_arn(), change.status()));
         let attachments = changed(&row.attachments, &changes);
         report.attachments = attachments.unwrap_or_default();
-        self.acknowledged(report)
+        self.acknowledged(&row, report)
     }
 
     pub(super) fn submit_container_state_change(&mut self, request: &ecs::SubmitContainerStateChangeRequest) -> Answer {
         let status = requests::submit_container_state_change(request)?;
-        let row = self.spoken_of(request.cluster.as_deref(), request.task.as_deref().unwrap_or_default())?;
+        let row = self.spoken_of(request.cluster.as_deref(), request.task(), false)?;
         let mut report = self.report_of(&row, row.last_status)?;
         let container = report.containers.iter_mut().find(|container| container.name == request.container_name());
         let container = container.ok_or_else(|| {
-            AwsError::invalid_parameter(Origin::missing(&request.container_name()), "The container was not found.")
+            let former =
+                AwsError::invalid_parameter(Origin::missing(request.container_name()), "The container was not found.");
+            self.reworded(former, requests::no_container(request.container_name(), request.task()))
         })?;
         container.last_status = status;
         container.exit_code = request.exit_code.or(container.exit_code);
         told(container, request.reason(), request.runtime_id(), &request.network_bindings);
-        self.acknowledged(report)
+        self.acknowledged(&row, report)
     }
 
     /// All or none: each attachment must be of a task on an instance without an agent of ours, or be the network interface of a
@@ -179,9 +187,26 @@ impl Apply<'_> {
         instances.flat_map(|row| self.state.live_tasks_on(row.key).cloned()).collect()
     }
 
-    fn acknowledged(&mut self, report: TaskReport) -> Answer {
-        self.report_statuses(&[report])?;
+    fn acknowledged(&mut self, task: &TaskRow, report: TaskReport) -> Answer {
+        if self.is_on_api_instance(task) {
+            self.report_statuses(&[report])?;
+        } else if !task.is_stopped() {
+            self.overrule_agent(task, &report)?;
+        }
         Ok(Outcome::Done)
+    }
+
+    /// Takes a client's report about a task that an agent of ours runs. The report uses no sequence number, because the agent's next
+    /// report would then count as old. The agent removes a task that has ended this way when it misses the task in its manifest.
+    fn overrule_agent(&mut self, task: &TaskRow, report: &TaskReport) -> Result<(), Halt> {
+        let mut row = task.clone();
+        self.fold_containers(&mut row, &report.containers)?;
+        if report.last_status == TaskStatus::Stopped {
+            self.end_task(&row, &Why { code: None, reason: &report.stopped_reason, cause: None }, None)?;
+        } else if row != *task {
+            self.put_changed_task(row)?;
+        }
+        Ok(())
     }
 
     /// A report that says what is known already, but for the status.

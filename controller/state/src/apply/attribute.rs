@@ -67,11 +67,14 @@ impl Apply<'_> {
         let (mut rows, mut answer) = (BTreeMap::new(), Vec::new());
         for attribute in attributes {
             let target = attribute.target_id.as_deref().unwrap_or_default();
-            let row = self.find_instance(cluster, target).filter(|row| row.status != InstanceStatus::Inactive);
-            let row = row.ok_or_else(|| {
-                let text = format!("Container instance {} not found.", short_name(target));
+            let not_found = |state: &str| {
+                let text = format!("Container instance {} {state}.", short_name(target));
                 AwsError::new(Origin::missing(&target), ExceptionName::TargetNotFound, text)
-            })?;
+            };
+            let row = self.find_instance(cluster, target).ok_or_else(|| not_found("not found"))?;
+            if row.status == InstanceStatus::Inactive {
+                return Err(self.reworded(not_found("not found"), not_found("is inactive")));
+            }
             let arn = Resource::ContainerInstance(cluster.name.to_string(), row.key.to_string());
             let name = Arc::from(attribute.name.as_deref().unwrap_or_default());
             let value = attribute.value.as_deref().map(Arc::from);

@@ -5,20 +5,23 @@ use std::sync::Arc;
 
 use drydock_model::arn::short_name;
 use drydock_model::capacity::{self, is_fargate};
-use drydock_model::error::Origin::{Aws, Gap};
+use drydock_model::error::Origin::{self, Aws, Gap};
 use drydock_model::error::{AwsError, ExceptionName};
 use drydock_model::requests::capacity_providers as requests;
 use drydock_model::rules::Rules;
 use drydock_model::status::{ClusterStatus, InstanceStatus, ServiceStatus};
 use drydock_proto::ecs::{self, CapacityProviderUpdateStatus as UpdateStatus};
+use prost::Message as _;
 
 use super::plan::Made;
 use super::{Answer, Apply};
 use crate::capacity::{check_associated, normalised};
+use crate::command::{SCHEMA_FAIR_STORES, SCHEMA_STRICTER};
 use crate::event::EventKind;
 use crate::key::{CapacityProviderKey, ClusterId, InstanceKey, Key, ScalingKey, ScopeId};
 use crate::outcome::{Halt, Outcome};
 use crate::plan::{DropReason, SetScaling};
+use crate::query::Query;
 use crate::row::{CapacityProviderRow, ClusterRow, ScalingRow, Tags};
 
 /// Capacity providers of a region and account: our own bound, for each is looked at when clusters change.
@@ -27,7 +30,13 @@ const PROVIDERS_MAX: usize = 1_000;
 impl Apply<'_> {
     pub(super) fn create_capacity_provider(&mut self, request: &ecs::CreateCapacityProviderRequest) -> Answer {
         let name = requests::create_capacity_provider(request)?;
-        if self.find_provider(name).is_some() {
+        if let Some(known) = self.find_provider(name) {
+            let has_same_group = request.auto_scaling_group_provider.as_ref().is_some_and(|asked| {
+                known.managed().is_none() && known.group().auto_scaling_group_arn == asked.auto_scaling_group_arn
+            });
+            if has_same_group && self.schema >= SCHEMA_FAIR_STORES {
+                return Ok(Outcome::CapacityProvider(known));
+            }
             return Err(AwsError::client(
                 Aws,
                 "The specified capacity provider already exists. To change the configuration of an existing capacity \
@@ -79,10 +88,20 @@ impl Apply<'_> {
         self.state.capacity_provider(&key).cloned()
     }
 
+    fn deleted_provider(&self, name: &str) -> Option<ecs::CapacityProvider> {
+        Query::at(self.state, self.scope, self.now).deleted_provider(name)
+    }
+
     /// What changes takes effect with the next decision; where managed scaling is turned off its decisions go.
     pub(super) fn update_capacity_provider(&mut self, request: &ecs::UpdateCapacityProviderRequest) -> Answer {
         let name = requests::update_capacity_provider(request)?;
-        let row = self.find_provider(name).ok_or_else(|| requests::none_to_update(name))?;
+        let row = self.find_provider(name).ok_or_else(|| match self.deleted_provider(name) {
+            Some(_) => {
+                let text = "The capacity provider could not be updated because it has been deleted.";
+                AwsError::client(Origin::missing(name), text)
+            }
+            None => requests::none_to_update(name),
+        })?;
         if row.managed().is_some() || request.managed_instances_provider.is_some() {
             return self.update_managed_provider(&row, request);
         }
@@ -104,10 +123,10 @@ impl Apply<'_> {
         Ok(Outcome::CapacityProvider(self.state.put_capacity_provider(row)))
     }
 
-    /// One that a cluster has stays, and says why (`DELETE_FAILED`), as in ECS; another one goes at once.
+    /// One that a cluster has stays, and says why (`DELETE_FAILED`), as in ECS; another one is INACTIVE at once.
     pub(super) fn delete_capacity_provider(&mut self, request: &ecs::DeleteCapacityProviderRequest) -> Answer {
         let name = requests::delete_capacity_provider(request)?;
-        let row = self.find_provider(name).ok_or_else(|| requests::none_to_delete(name))?;
+        let Some(row) = self.find_provider(name) else { return self.delete_provider_again(name) };
         if row.managed().is_some() {
             return self.delete_managed_provider(&row, request.cluster());
         }
@@ -128,17 +147,26 @@ impl Apply<'_> {
         if cluster.is_some() {
             return Ok(Outcome::CapacityProvider(self.state.put_capacity_provider(row)));
         }
-        self.state.remove_capacity_provider(&row.key);
+        self.retire_provider(&row);
         Ok(Outcome::CapacityProvider(Arc::new(row)))
     }
 
-    /// The clusters that have a provider.
-    fn clusters_of(&self, provider: &str) -> Vec<ClusterId> {
-        let clusters = self.state.scope_id(self.scope).into_iter().flat_map(|scope| self.state.clusters(scope, None));
-        clusters.filter(|row| has(row, provider)).map(|row| row.id).collect()
+    /// A repeated deletion succeeds for a group's provider, but not for a provider of Managed Instances.
+    fn delete_provider_again(&self, name: &str) -> Answer {
+        let provider = self.deleted_provider(name).ok_or_else(|| requests::none_to_delete(name))?;
+        if provider.managed_instances_provider.is_some() {
+            return Err(requests::none_to_update(name).into());
+        }
+        Ok(Outcome::Answered(ecs::DeleteCapacityProviderResponse { capacity_provider: Some(provider) }.encode_to_vec()))
     }
 
-    /// Providers that are left out go, unless something uses them.
+    /// The ACTIVE clusters that have a provider.
+    fn clusters_of(&self, provider: &str) -> Vec<ClusterId> {
+        let clusters = self.state.scope_id(self.scope).into_iter().flat_map(|scope| self.state.clusters(scope, None));
+        clusters.filter(|row| row.status == ClusterStatus::Active && has(row, provider)).map(|row| row.id).collect()
+    }
+
+    /// Providers that are left out go, unless a service uses them.
     pub(super) fn put_cluster_capacity_providers(
         &mut self,
         request: &ecs::PutClusterCapacityProvidersRequest,
@@ -146,12 +174,11 @@ impl Apply<'_> {
         requests::put_cluster_capacity_providers(request)?;
         let names = &request.capacity_providers;
         let twice = names.iter().enumerate().find(|(at, name)| names[..*at].contains(name));
-        if let Some((_, name)) = twice.filter(|_| self.schema >= crate::command::SCHEMA_STRICTER) {
-            return Err(AwsError::invalid_parameter(
-                Aws,
-                format!("The capacity provider {name} is specified more than once."),
-            )
-            .into());
+        if let Some((_, name)) = twice.filter(|_| self.schema >= SCHEMA_STRICTER) {
+            let former =
+                AwsError::invalid_parameter(Aws, format!("The capacity provider {name} is specified more than once."));
+            // ECS looks the names up together, and finds one too few.
+            return Err(self.reworded(former, AwsError { origin: Aws, ..requests::none_to_use(name) }).into());
         }
         let row = self.any_cluster(request.cluster.as_deref())?;
         if row.status != ClusterStatus::Active {
@@ -166,7 +193,11 @@ impl Apply<'_> {
         self.state.is_managed_strategy(row.id, &strategy)?;
         let gone: Vec<String> =
             row.document.capacity_providers.iter().filter(|known| !providers.contains(known)).cloned().collect();
-        if gone.iter().any(|name| self.is_used(row.id, name)) {
+        // A standalone task goes on running without its provider.
+        let is_needed = |name: &String| {
+            self.is_used_by_service(row.id, name) || (self.schema < SCHEMA_FAIR_STORES && self.is_used(row.id, name))
+        };
+        if gone.iter().any(is_needed) {
             let text = "The specified capacity provider is in use and cannot be removed.";
             return Err(AwsError::new(Aws, ExceptionName::ResourceInUse, text).into());
         }
@@ -207,13 +238,17 @@ impl Apply<'_> {
         Ok((names, normalised(strategy)))
     }
 
-    /// Whether a service or a task that isn't STOPPED uses a provider.
-    pub(super) fn is_used(&self, cluster: ClusterId, provider: &str) -> bool {
+    fn is_used_by_service(&self, cluster: ClusterId, provider: &str) -> bool {
         let names = |strategy: &[ecs::CapacityProviderStrategyItem]| {
             capacity::items(strategy).iter().any(|item| item.provider == provider)
         };
         let mut services = self.state.services(cluster, None).filter(|row| row.status != ServiceStatus::Inactive);
         services.any(|row| names(&row.document.capacity_provider_strategy))
+    }
+
+    /// Whether a service or a task that isn't STOPPED uses a provider.
+    pub(super) fn is_used(&self, cluster: ClusterId, provider: &str) -> bool {
+        self.is_used_by_service(cluster, provider)
             || self.state.tasks(cluster).any(|task| {
                 !task.is_stopped() && task.daemon().is_none() && task.capacity_provider.as_deref() == Some(provider)
             })
@@ -230,7 +265,8 @@ impl Apply<'_> {
     /// Writes a decision down; a new size is an event, and the instances that are to leave begin to drain.
     pub(super) fn set_scaling(&mut self, set: &SetScaling) -> Made {
         let cluster = self.state.cluster(set.key.cluster).cloned().ok_or(DropReason::Missing)?;
-        if !has(&cluster, &set.key.provider) || !self.state.is_scaled(cluster.id, &set.key.provider) {
+        let is_associated = cluster.status == ClusterStatus::Active && has(&cluster, &set.key.provider);
+        if !is_associated || !self.state.is_scaled(cluster.id, &set.key.provider) {
             return Err(DropReason::NotAllowed.into());
         }
         let old = self.state.scaling(&set.key).cloned();

@@ -11,8 +11,8 @@ use drydock_model::status::ClusterStatus;
 use drydock_proto::ecs::{self, SettingName};
 
 use super::{Answer, Apply};
-use crate::command::{SCHEMA_ACCOUNTS, SCHEMA_CORRECTED};
-use crate::key::{ClusterId, Key};
+use crate::command::{SCHEMA_ACCOUNTS, SCHEMA_CORRECTED, SCHEMA_FAIR_STORES};
+use crate::key::{ClusterId, Key, ScalingKey};
 use crate::outcome::Outcome;
 use crate::query::Query;
 use crate::row::{ClusterRow, Tags};
@@ -201,7 +201,23 @@ impl Apply<'_> {
         self.state.put_cluster(ClusterRow { tags, version: row.version + 1, ..row.clone() });
     }
 
-    /// Refused while it contains anything: the four exceptions. One that was deleted already is as it was.
+    /// A provider of Managed Instances belongs to its cluster, whereas a group's provider outlives it.
+    fn check_has_no_own_providers(&self, row: &ClusterRow) -> Result<(), AwsError> {
+        let providers = &row.document.capacity_providers;
+        if self.schema < SCHEMA_FAIR_STORES && providers.iter().any(|name| !is_fargate(name)) {
+            let what = "Capacity Providers are associated with it";
+            return Err(contains(ExceptionName::ClusterContainsCapacityProvider, what));
+        }
+        if providers.iter().any(|name| self.state.managed_provider(row.id, name).is_some()) {
+            return Err(contains(
+                ExceptionName::Client,
+                "Cluster Scoped Capacity Providers are attached to the cluster",
+            ));
+        }
+        Ok(())
+    }
+
+    /// Refused while it contains anything. One that was deleted already is as it was.
     pub(super) fn delete_cluster(&mut self, request: &ecs::DeleteClusterRequest) -> Answer {
         requests::delete_cluster(request)?;
         let row = match self.any_cluster(request.cluster.as_deref())? {
@@ -223,9 +239,9 @@ impl Apply<'_> {
         if counts.tasks.live() > 0 {
             return Err(contains(ExceptionName::ClusterContainsTasks, "Tasks are active").into());
         }
-        if row.document.capacity_providers.iter().any(|name| !is_fargate(name)) {
-            let what = "Capacity Providers are associated with it";
-            return Err(contains(ExceptionName::ClusterContainsCapacityProvider, what).into());
+        self.check_has_no_own_providers(&row)?;
+        for provider in &row.document.capacity_providers {
+            self.state.remove_scaling(&ScalingKey { cluster: row.id, provider: provider.as_str().into() });
         }
         let mut row = (*row).clone();
         row.status = ClusterStatus::Inactive;

@@ -262,7 +262,8 @@ impl Apply<'_> {
         }
     }
 
-    /// Emits "ECS Deployment State Change", and the "ECS Service Action" of the same name that ECS sends beside it.
+    /// Emits "ECS Deployment State Change". A failure is also an "ECS Service Action" of the same name, as AWS's guide says. Real
+    /// accounts send no such action for a deployment that goes well.
     pub(super) fn emit_deployment(&mut self, service: &Arc<ServiceRow>, row: &Arc<DeploymentRow>) -> Result<(), Halt> {
         let (level, name) = event_of(row.rollout_state);
         let told = event_reason(row);
@@ -276,6 +277,9 @@ impl Apply<'_> {
                 reason: Arc::clone(&told),
             },
         )?;
+        if level != Level::Error && self.schema >= crate::command::SCHEMA_FAIR_STORES {
+            return Ok(());
+        }
         let reason: &str = if level == Level::Error { &told } else { "" };
         self.emit_action(service, &Action { level, name, reason, instances: &[], capacity_providers: &[] })
     }

@@ -57,6 +57,11 @@ impl External {
             ecs::PropagateTags::Unspecified => ecs::PropagateTags::None,
             given => given,
         };
+        // The setting has no effect on task sets, but Terraform expects to read it back.
+        let rebalancing = match request.availability_zone_rebalancing() {
+            ecs::AvailabilityZoneRebalancing::Unspecified => ecs::AvailabilityZoneRebalancing::Disabled,
+            given => given,
+        };
         let document = ecs::Service {
             deployment_configuration: Some(ecs::DeploymentConfiguration {
                 maximum_percent: given.maximum_percent.or(Some(MAXIMUM_PERCENT)),
@@ -73,7 +78,7 @@ impl External {
             enable_ecs_managed_tags: Some(request.enable_ecs_managed_tags()),
             propagate_tags: Some(propagate.into()),
             enable_execute_command: Some(request.enable_execute_command()),
-            availability_zone_rebalancing: Some(ecs::AvailabilityZoneRebalancing::Disabled.into()),
+            availability_zone_rebalancing: Some(rebalancing.into()),
             ..ecs::Service::default()
         };
         let desired_count = request.desired_count.and_then(|count| u32::try_from(count).ok()).unwrap_or_default();
@@ -110,7 +115,7 @@ impl Apply<'_> {
         row: &Arc<ServiceRow>,
         request: &ecs::UpdateServiceRequest,
     ) -> Answer {
-        requests::update_service_of_task_sets(request, row.document.deployment_controller.as_ref())?;
+        requests::update_service_of_task_sets(request, row.document.deployment_controller.as_ref(), self.rules())?;
         let mut document = (*row.document).clone();
         merge_update(&mut document, request);
         merge_percents(&mut document, request)?;
@@ -127,9 +132,13 @@ impl Apply<'_> {
         Ok(Outcome::Service(new))
     }
 
-    /// DeleteService ends the task sets that callers have made only by force.
+    /// In the entries of earlier releases, DeleteService ends the task sets that callers have made only by force.
     pub(super) fn check_has_no_task_sets(&self, row: &ServiceRow, force: bool) -> Result<(), AwsError> {
-        if force || !row.is_external() || self.shown_task_sets(row.key).is_empty() {
+        if force
+            || self.rules() >= drydock_model::rules::Rules::Recorded
+            || !row.is_external()
+            || self.shown_task_sets(row.key).is_empty()
+        {
             return Ok(());
         }
         let text = "The service cannot be stopped while it has task sets. Delete them first, or use force.";

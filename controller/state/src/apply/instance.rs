@@ -249,6 +249,9 @@ impl Apply<'_> {
         let named = request.container_instance();
         let row = self.find_instance(&cluster, named).or_else(|| self.find_fargate_host(cluster.id, named));
         let row = row.ok_or_else(|| requests::none_to_deregister(named))?;
+        if row.status == InstanceStatus::Inactive && self.schema >= crate::command::SCHEMA_FAIR_STORES {
+            return Ok(Outcome::Instance(row));
+        }
         let row = self.registered(row.key).map_err(|_| requests::none_to_deregister(named))?;
         let tasks: Vec<_> = self.state.live_tasks_on(row.key).cloned().collect();
         if !tasks.is_empty() && !request.force() {

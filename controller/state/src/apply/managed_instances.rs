@@ -69,6 +69,7 @@ impl Apply<'_> {
 
     /// Deletes a provider with its instances. A provider that is in use stays, and its update status gives the reason.
     pub(super) fn delete_managed_provider(&mut self, row: &CapacityProviderRow, named_cluster: &str) -> Answer {
+        // Only the entries of earlier releases name a cluster.
         if !is_in_cluster(row, named_cluster) {
             return Err(none_to_delete(row.document.name()).into());
         }
@@ -99,8 +100,9 @@ impl Apply<'_> {
             document.capacity_providers.retain(|provider| provider != name);
             document.default_capacity_provider_strategy.retain(|item| item.capacity_provider() != name);
         });
-        self.state.remove_capacity_provider(&row.key);
-        Ok(self.announce_provider(Arc::new(with_status(row, UpdateStatus::DeleteComplete, None))))
+        let row = with_status(row, UpdateStatus::DeleteComplete, None);
+        self.retire_provider(&row);
+        Ok(self.announce_provider(Arc::new(row)))
     }
 
     fn announce_provider(&mut self, row: Arc<CapacityProviderRow>) -> Outcome {

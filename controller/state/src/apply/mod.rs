@@ -308,8 +308,14 @@ impl Apply<'_> {
             ..SCHEMA_ACCOUNTS => Rules::First,
             SCHEMA_ACCOUNTS..SCHEMA_STRICTER => Rules::Accounts,
             SCHEMA_STRICTER..SCHEMA_KEPT_DATA => Rules::Stricter,
-            SCHEMA_KEPT_DATA.. => Rules::Wider,
+            SCHEMA_KEPT_DATA..crate::command::SCHEMA_FAIR_STORES => Rules::Wider,
+            _ => Rules::Recorded,
         }
+    }
+
+    /// A refusal whose words have been corrected. Stacks and workflows store refusals, so earlier entries must keep the `former` words.
+    fn reworded(&self, former: AwsError, recorded: AwsError) -> AwsError {
+        if self.rules() < Rules::Recorded { former } else { recorded }
     }
 
     /// The number of the envelope's scope, given now where it has none. Changes the state: only after all checks.

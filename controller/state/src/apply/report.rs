@@ -125,7 +125,7 @@ impl Apply<'_> {
         }
     }
 
-    fn fold_containers(&mut self, row: &mut TaskRow, reports: &[ContainerReport]) -> Result<(), Halt> {
+    pub(super) fn fold_containers(&mut self, row: &mut TaskRow, reports: &[ContainerReport]) -> Result<(), Halt> {
         if reports.is_empty() {
             return Ok(());
         }

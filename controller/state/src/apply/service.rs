@@ -227,6 +227,8 @@ impl Apply<'_> {
                 known.ok_or_else(|| self.contradiction("a service revision of no task definition"))?
             }
         };
+        let with_default = self.with_default_strategy(&cluster, &row, request);
+        let request = with_default.as_ref().unwrap_or(request);
         self.check_new_strategy(&cluster, &row, request)?;
         let mut config = Config::of_update(self, &row, &revision, request, definition)?;
         self.check_network(request.network_configuration.as_ref(), launch_type_of(&config.document))?;
@@ -279,6 +281,26 @@ impl Apply<'_> {
         let new = if deploys { self.start_deployment(new, &config)? } else { self.state.put_service(new) };
         self.mark(Key::Service(new.key));
         Ok(Outcome::Service(new))
+    }
+
+    /// A service without a launch type that empties its strategy gets its cluster's default, as CloudFormation's reference says.
+    fn with_default_strategy(
+        &self,
+        cluster: &ClusterRow,
+        row: &ServiceRow,
+        request: &ecs::UpdateServiceRequest,
+    ) -> Option<ecs::UpdateServiceRequest> {
+        let is_emptied = request.capacity_provider_strategy.as_ref()?.items.is_empty();
+        if !is_emptied || row.document.launch_type.is_some() || self.schema < crate::command::SCHEMA_FAIR_STORES {
+            return None;
+        }
+        let mut request = request.clone();
+        request
+            .capacity_provider_strategy
+            .as_mut()?
+            .items
+            .clone_from(&cluster.document.default_capacity_provider_strategy);
+        Some(request)
     }
 
     /// Another strategy, or none any more, needs a new deployment (rule 2.3): tasks move with it.

@@ -7,6 +7,7 @@ use drydock_model::deployment::strategy;
 use drydock_model::error::AwsError;
 use drydock_model::requests::deployment_configuration::{Deployed, check_no_idle_bake_time, check_whole};
 use drydock_model::requests::services::{MAXIMUM_PERCENT, MINIMUM_HEALTHY_PERCENT, check_percents};
+use drydock_model::requests::task_sets;
 use drydock_model::requests::{check_network_mode, daemon, settled_network};
 use drydock_model::resources::needs;
 use drydock_model::{ebs, fargate, placement, rebalancing};
@@ -355,7 +356,9 @@ fn settle_rebalancing(document: &mut ecs::Service, task: &ecs::TaskDefinition, i
         Disabled => {}
         Enabled => rebalancing::check(document, task, is_new)?,
         Unspecified => {
-            let may_be = rebalancing::check(document, task, is_new).is_ok();
+            let controller = document.deployment_controller.as_ref();
+            let has_task_sets = task_sets::is_external(controller) || task_sets::is_code_deploy(controller);
+            let may_be = !has_task_sets && rebalancing::check(document, task, is_new).is_ok();
             document.set_availability_zone_rebalancing(if may_be { Enabled } else { Disabled });
         }
     }

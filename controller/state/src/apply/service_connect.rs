@@ -4,29 +4,21 @@ use std::collections::BTreeSet;
 
 use drydock_model::awslogs::Awslogs;
 use drydock_model::deployment::strategy;
+use drydock_model::error::AwsError;
 use drydock_model::error::Origin::{self, Aws};
-use drydock_model::error::{AwsError, ExceptionName};
 use drydock_proto::ecs;
 
 use super::Apply;
 use super::service_config::Config;
 use crate::command::{SCHEMA_CALLS, SCHEMA_KEPT_DATA, SCHEMA_STRICTER};
 use crate::row::ClusterRow;
-use crate::service_connect::{Namespace, configuration, discovery_name, is_host_name, port_of};
+use crate::service_connect::{Namespace, configuration, discovery_name, is_host_name, no_namespace, port_of};
 
 /// Services in a namespace (rule 2.7).
 const SERVICES_MAX: usize = 300;
 /// Characters of a discovery name and of a client alias.
 const DISCOVERY_NAME_MAX: usize = 64;
 const DNS_NAME_MAX: usize = 127;
-
-fn no_namespace(name: &str) -> AwsError {
-    AwsError::new(
-        Origin::missing(&name),
-        ExceptionName::Own("NamespaceNotFoundException"),
-        format!("Failed to retrieve namespace for {name}"),
-    )
-}
 
 /// Checks the names, ports and timeouts of an offer.
 fn check_offer(offer: &ecs::ServiceConnectService) -> Result<(), AwsError> {
@@ -130,7 +122,15 @@ impl Apply<'_> {
         if self.namespace(name).is_none() && !name.starts_with("arn:") {
             self.state.integrations().into_iter().try_for_each(|service| service.create_namespace(self, name))?;
         }
-        let namespace = self.namespace(name).ok_or_else(|| no_namespace(name))?;
+        let namespace = self.namespace(name).ok_or_else(|| {
+            // A cluster's operations pass Cloud Map's error on.
+            let message = format!(
+                "Service returned error code NamespaceNotFound (Service: ServiceDiscovery, Status Code: 400, Request ID: {}) \
+                 (SDK Attempt Count: 1)",
+                drydock_model::ids::uuid(self.index.into(), 0)
+            );
+            self.reworded(no_namespace(name), AwsError { message, ..no_namespace(name) })
+        })?;
         Ok(Some(ecs::ClusterServiceConnectDefaults { namespace: Some(namespace.arn) }))
     }
 

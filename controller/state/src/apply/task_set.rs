@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use drydock_model::arn::{EcsArn, Resource};
 use drydock_model::error::AwsError;
-use drydock_model::error::Origin::Aws;
+use drydock_model::error::Origin::{Aws, Gap};
 use drydock_model::requests::task_sets as requests;
 use drydock_model::scale::Percent;
 use drydock_model::status::{ServiceStatus, TaskSetStatus};
@@ -40,12 +40,12 @@ fn not_idempotent() -> AwsError {
     AwsError::invalid_parameter(Aws, "Creation of task set was not idempotent.")
 }
 
-fn not_on_service(id: u64, service: &ServiceRow) -> String {
+fn not_on_service(id: &dyn std::fmt::Display, service: &ServiceRow) -> String {
     format!("Unable to find task set with id ecs-svc/{id} on service {}.", service.name)
 }
 
 fn is_draining() -> AwsError {
-    AwsError::invalid_parameter(Aws, "The task set is DRAINING.")
+    AwsError::invalid_parameter(Gap, "The task set is DRAINING.")
 }
 
 impl Apply<'_> {
@@ -170,7 +170,10 @@ impl Apply<'_> {
             let text = "Primary TaskSet cannot be deleted";
             return Err(AwsError::invalid_parameter(Aws, text).into());
         }
-        if !request.force() && row.computed_count(service.desired_count) > 0 {
+        if !request.force()
+            && self.schema < crate::command::SCHEMA_FAIR_STORES
+            && row.computed_count(service.desired_count) > 0
+        {
             let text = "The task set cannot be deleted while it is scaled above 0.";
             return Err(AwsError::invalid_parameter(Aws, text).into());
         }
@@ -191,7 +194,17 @@ impl Apply<'_> {
         let service = self.external_service(&cluster, request.service.as_deref())?;
         let row = self.find_task_set(&cluster, &service, request.primary_task_set.as_deref());
         let row = row.map_err(|error| match requests::task_set_id(request.primary_task_set()) {
-            Ok((id, _)) => AwsError { message: not_on_service(id, &service), ..error },
+            // ECS repeats the digits as they were sent, with any leading zeros.
+            Ok((id, _)) => self.reworded(
+                AwsError { message: not_on_service(&id, &service), ..error.clone() },
+                AwsError {
+                    message: not_on_service(
+                        &request.primary_task_set().rsplit('/').next().unwrap_or_default(),
+                        &service,
+                    ),
+                    ..error
+                },
+            ),
             Err(error) => error,
         })?;
         if row.draining {

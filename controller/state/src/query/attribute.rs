@@ -17,7 +17,7 @@ impl Query<'_> {
         request: &ecs::ListAttributesRequest,
     ) -> Result<ecs::ListAttributesResponse, AwsError> {
         let page = requests::attributes::list_attributes(request)?;
-        let cluster = self.cluster(request.cluster.as_deref())?;
+        let cluster = self.cluster_to_read(request.cluster.as_deref())?;
         let arns = self.arns(cluster);
         let after = page.after.clone().unwrap_or_default();
         let from = after.split('/').next().and_then(|id| u128::from_str_radix(id, 16).ok()).unwrap_or(0);

@@ -16,7 +16,7 @@ use crate::key::{CapacityProviderKey, InstanceKey};
 use crate::row::{CapacityProviderRow, ScalingRow};
 
 impl Query<'_> {
-    /// DescribeCapacityProviders: FARGATE and FARGATE_SPOT are always there.
+    /// DescribeCapacityProviders: FARGATE and FARGATE_SPOT are always there. A deleted provider is found only by its name.
     ///
     /// # Errors
     /// `InvalidParameterException`.
@@ -27,7 +27,7 @@ impl Query<'_> {
         let page = requests::capacity_providers::describe_capacity_providers(request)?;
         let with_tags = request.include().any(|field| field == CapacityProviderField::Tags);
         let cluster = request.cluster.as_deref().filter(|name| !name.is_empty());
-        let cluster = cluster.map(|name| self.cluster(Some(name))).transpose()?;
+        let cluster = cluster.map(|name| self.cluster_to_read(Some(name))).transpose()?;
         let mut response = ecs::DescribeCapacityProvidersResponse::default();
         let names: Vec<String> = if request.capacity_providers.is_empty() {
             cluster.map_or_else(|| self.all_providers(), |row| row.document.capacity_providers.clone())
@@ -110,7 +110,8 @@ impl Query<'_> {
             FARGATE_SPOT => CapacityProviderType::FargateSpot,
             _ => {
                 let key = CapacityProviderKey { scope: self.scope_id()?, name: Arc::from(name) };
-                return self.state.capacity_provider(&key).map(|row| self.render_capacity_provider(row));
+                let active = self.state.capacity_provider(&key).map(|row| self.render_capacity_provider(row));
+                return active.or_else(|| self.deleted_provider(name));
             }
         };
         let mut provider = ecs::CapacityProvider {

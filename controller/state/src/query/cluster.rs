@@ -82,10 +82,9 @@ fn render(state: &State, arns: Arns<'_>, row: &ClusterRow, include: &[ClusterFie
     if !include.contains(&ClusterField::Configurations) {
         cluster.configuration = None;
     }
-    if !include.contains(&ClusterField::Attachments) {
-        cluster.attachments = Vec::new();
-        cluster.attachments_status = None;
-    }
+    // Providers are attached at once.
+    let shows_attachments = include.contains(&ClusterField::Attachments) && !cluster.capacity_providers.is_empty();
+    cluster.attachments_status = shows_attachments.then(|| "UPDATE_COMPLETE".to_owned());
     cluster
 }
 

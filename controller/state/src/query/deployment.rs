@@ -34,7 +34,7 @@ impl<'a> Query<'a> {
             Ok(Resource::Service(cluster, _)) => Some(cluster),
             _ => None,
         };
-        let cluster = self.cluster(request.cluster.as_deref().or(of_arn.as_deref()))?;
+        let cluster = self.cluster_to_read(request.cluster.as_deref().or(of_arn.as_deref()))?;
         let service = lookup::service(self.state, self.scope, cluster.id, name);
         let service = service.ok_or_else(|| AwsError::service_not_found(name))?;
         let statuses: Vec<ecs::ServiceDeploymentStatus> = request.status().collect();
@@ -69,6 +69,9 @@ impl<'a> Query<'a> {
         let mut response = ecs::DescribeServiceDeploymentsResponse::default();
         for text in &request.service_deployment_arns {
             let found = match self.resource(text) {
+                Some(Resource::ServiceDeployment(cluster, ..)) if self.lacks(&cluster) => {
+                    return Err(AwsError::cluster_not_found(&cluster));
+                }
                 Some(Resource::ServiceDeployment(cluster, service, id)) => self.owner(&cluster, &service).zip(Some(id)),
                 _ => None,
             };

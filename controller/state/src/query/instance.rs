@@ -24,7 +24,7 @@ impl<'a> Query<'a> {
         request: &ecs::DescribeContainerInstancesRequest,
     ) -> Result<ecs::DescribeContainerInstancesResponse, AwsError> {
         requests::container_instances::describe_container_instances(request)?;
-        let cluster = lookup::cluster_to_describe(self.state, self.scope, request.cluster.as_deref())?;
+        let cluster = self.cluster_to_read(request.cluster.as_deref())?;
         let with_tags = request.include().any(|field| field == ContainerInstanceField::Tags);
         let mut response = ecs::DescribeContainerInstancesResponse::default();
         for name in &request.container_instances {
@@ -51,7 +51,7 @@ impl<'a> Query<'a> {
         request: &ecs::ListContainerInstancesRequest,
     ) -> Result<ecs::ListContainerInstancesResponse, AwsError> {
         let (page, filter) = requests::container_instances::list_container_instances(request)?;
-        let cluster = self.cluster(request.cluster.as_deref())?;
+        let cluster = self.cluster_to_read(request.cluster.as_deref())?;
         let from = list::after(page.after.as_deref());
         let rows = self.state.instances_in(cluster.id, from.unwrap_or(0)..=u128::MAX);
         let rows = rows.filter(|row| Some(row.key.id) != from && is_listed(row, request.status()));
@@ -88,6 +88,7 @@ impl<'a> Query<'a> {
         }
         Ok(ecs::DiscoverPollEndpointResponse {
             endpoint: Some(endpoint.to_owned()),
+            telemetry_endpoint: Some(format!("{}/telemetry/", endpoint.trim_end_matches('/'))),
             ..ecs::DiscoverPollEndpointResponse::default()
         })
     }

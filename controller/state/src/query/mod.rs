@@ -107,6 +107,14 @@ impl<'a> Query<'a> {
         lookup::cluster(self.state, self.scope, name)
     }
 
+    /// Like [`Self::cluster`], but of any status. Everything that lists or describes works in a deleted cluster too.
+    ///
+    /// # Errors
+    /// `ClusterNotFoundException`.
+    pub fn cluster_to_read(&self, name: Option<&str>) -> Result<&'a Arc<ClusterRow>, AwsError> {
+        lookup::cluster_to_describe(self.state, self.scope, name)
+    }
+
     /// The latest incarnation of a service, by ARN or name.
     ///
     /// # Errors

@@ -17,11 +17,11 @@ impl Query<'_> {
         request: &ecs::GetTaskProtectionRequest,
     ) -> Result<ecs::GetTaskProtectionResponse, AwsError> {
         requests::protection::get_task_protection(request)?;
-        let cluster = self.cluster(request.cluster.as_deref())?;
+        let cluster = self.cluster_to_read(request.cluster.as_deref())?;
         let mut response = ecs::GetTaskProtectionResponse::default();
         for name in &request.tasks {
             match lookup::task(self.state, self.scope, cluster, name) {
-                None => response.failures.push(list::missing(self.task_arn(cluster, name))),
+                None => response.failures.push(list::missing(self.missing_task_arn(name))),
                 Some(row) if row.service.is_none() || row.is_told_to_stop() => {
                     response.failures.push(ecs::Failure {
                         arn: Some(self.arns(cluster).task(row.key)),

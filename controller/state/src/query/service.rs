@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use drydock_model::error::Origin;
-use drydock_model::error::{AwsError, ExceptionName};
+use drydock_model::deployment::THRESHOLD_PERCENT_DEFAULT;
+use drydock_model::error::{AwsError, Origin};
 use drydock_model::requests;
 use drydock_model::status::ServiceStatus;
 use drydock_proto::ecs::{self, LaunchType, ResourceManagementType, ServiceField};
@@ -23,7 +23,7 @@ impl<'a> Query<'a> {
         request: &ecs::DescribeServicesRequest,
     ) -> Result<ecs::DescribeServicesResponse, AwsError> {
         requests::services::describe_services(request)?;
-        let cluster = lookup::cluster_to_describe(self.state, self.scope, request.cluster.as_deref())?;
+        let cluster = self.cluster_to_read(request.cluster.as_deref())?;
         let with_tags = request.include().any(|field| field == ServiceField::Tags);
         let mut response = ecs::DescribeServicesResponse::default();
         for name in &request.services {
@@ -52,13 +52,8 @@ impl<'a> Query<'a> {
         request: &ecs::ListServicesByNamespaceRequest,
     ) -> Result<ecs::ListServicesByNamespaceResponse, AwsError> {
         let (page, name) = (requests::services::list_services_by_namespace(request)?, request.namespace());
-        let namespace = self.state.ask(|service| service.namespace(self.state, self.scope, name)).ok_or_else(|| {
-            AwsError::new(
-                Origin::missing(&name),
-                ExceptionName::NamespaceNotFound,
-                format!("Failed to retrieve namespace for {name}"),
-            )
-        })?;
+        let namespace = self.state.ask(|service| service.namespace(self.state, self.scope, name));
+        let namespace = namespace.ok_or_else(|| unknown_namespace(name))?;
         let members = self.scope_id().into_iter().flat_map(|scope| self.state.members_of(scope, &namespace));
         let arn = |row: &ServiceRow| Some(self.arns(self.state.cluster(row.key.cluster)?).service(&row.name));
         let arns: BTreeSet<String> =
@@ -74,7 +69,7 @@ impl<'a> Query<'a> {
     /// `InvalidParameterException`, `ClusterNotFoundException`.
     pub fn list_services(&self, request: &ecs::ListServicesRequest) -> Result<ecs::ListServicesResponse, AwsError> {
         let page = requests::services::list_services(request)?;
-        let cluster = self.cluster(request.cluster.as_deref())?;
+        let cluster = self.cluster_to_read(request.cluster.as_deref())?;
         let launch_type = request.launch_type.map(|_| request.launch_type());
         let strategy = request.scheduling_strategy.map(|_| request.scheduling_strategy());
         // Services that ECS manages are those of the express mode.
@@ -109,6 +104,10 @@ impl<'a> Query<'a> {
         let arns = Arns::new(self.scope, &name);
         let counts = state.service_counts(row.key);
         let mut service = (*row.document).clone();
+        // ECS returns binpack's field in upper case, however it was given.
+        let binpacking =
+            service.placement_strategy.iter_mut().filter(|one| one.r#type() == ecs::PlacementStrategyType::Binpack);
+        binpacking.filter_map(|one| one.field.as_mut()).for_each(|field| field.make_ascii_uppercase());
         service.service_arn = Some(arns.service(&row.name));
         service.service_name = Some(row.name.to_string());
         service.cluster_arn = Some(arns.cluster());
@@ -236,18 +235,32 @@ fn fill_defaults(service: &mut ecs::Service, row: &ServiceRow) {
 
 /// What only deployments of ECS's own have.
 fn fill_ecs_defaults(configuration: &mut ecs::DeploymentConfiguration) {
-    if configuration.deployment_circuit_breaker.is_none() {
-        let off = ecs::DeploymentCircuitBreaker {
-            enable: Some(false),
-            rollback: Some(false),
-            ..ecs::DeploymentCircuitBreaker::default()
-        };
-        configuration.deployment_circuit_breaker = Some(off);
-    }
+    let breaker = configuration.deployment_circuit_breaker.get_or_insert(ecs::DeploymentCircuitBreaker {
+        enable: Some(false),
+        rollback: Some(false),
+        ..ecs::DeploymentCircuitBreaker::default()
+    });
+    breaker.reset_on_healthy_task.get_or_insert(true);
+    breaker.threshold_configuration.get_or_insert(ecs::ThresholdConfiguration {
+        r#type: Some(ecs::ThresholdType::BoundedPercent.into()),
+        value: Some(list::count(THRESHOLD_PERCENT_DEFAULT)),
+    });
     if configuration.strategy.is_none() {
         configuration.set_strategy(ecs::DeploymentStrategy::Rolling);
     }
     configuration.bake_time_in_minutes.get_or_insert(0);
+}
+
+/// The refusal of a namespace that wasn't found, which depends on whether the text could name one.
+fn unknown_namespace(name: &str) -> AwsError {
+    /// Characters of a namespace's name.
+    const NAME_CHARS_MAX: usize = 1_024;
+    let is_allowed = |letter: char| letter.is_ascii_graphic() && !"<>/\"".contains(letter);
+    if name.starts_with("arn:") || (name.len() <= NAME_CHARS_MAX && name.chars().all(is_allowed)) {
+        return crate::service_connect::no_namespace(name);
+    }
+    let text = format!("Namespace ({name}) must match ^[!-~&&[^<>/\"]]{{1,{NAME_CHARS_MAX}}}$.");
+    AwsError::invalid_parameter(Origin::Aws, text)
 }
 
 fn event(row: &crate::row::ServiceEventRow) -> ecs::ServiceEvent {

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use drydock_model::arn::Resource;
 use drydock_model::error::AwsError;
 use drydock_model::requests;
 use drydock_model::resources::share_gpus;
@@ -24,22 +23,35 @@ impl<'a> Query<'a> {
     /// `InvalidParameterException`, `ClusterNotFoundException`.
     pub fn describe_tasks(&self, request: &ecs::DescribeTasksRequest) -> Result<ecs::DescribeTasksResponse, AwsError> {
         requests::tasks::describe_tasks(request)?;
-        let cluster = lookup::cluster_to_describe(self.state, self.scope, request.cluster.as_deref())?;
+        let cluster = self.cluster_to_read(request.cluster.as_deref())?;
         let with_tags = request.include().any(|field| field == TaskField::Tags);
         let mut response = ecs::DescribeTasksResponse::default();
         for name in &request.tasks {
             match lookup::task(self.state, self.scope, cluster, name) {
                 Some(row) => {
                     let mut task = self.render_task(row);
+                    self.show_attaching(row, &mut task);
                     if !with_tags {
                         task.tags = Vec::new();
                     }
                     response.tasks.push(task);
                 }
-                None => response.failures.push(list::missing(self.task_arn(cluster, name))),
+                None => response.failures.push(list::missing(self.missing_task_arn(name))),
             }
         }
         Ok(response)
+    }
+
+    /// ECS begins to attach an interface by itself, and then waits for the report of a client that acts as the agent.
+    fn show_attaching(&self, row: &TaskRow, task: &mut ecs::Task) {
+        let instance = row.instance_key().and_then(|key| self.state.instance(key));
+        if row.is_stopped() || !instance.is_some_and(|instance| instance.is_registered_by_api()) {
+            return;
+        }
+        for (shown, _) in task.attachments.iter_mut().zip(row.attachments.iter()).filter(|(_, row)| row.is_untouched())
+        {
+            shown.status = Some("ATTACHING".to_owned());
+        }
     }
 
     /// ListTasks: those whose desiredStatus is RUNNING where none is asked for.
@@ -48,7 +60,7 @@ impl<'a> Query<'a> {
     /// `InvalidParameterException`, `ClusterNotFoundException`, `ServiceNotFoundException`.
     pub fn list_tasks(&self, request: &ecs::ListTasksRequest) -> Result<ecs::ListTasksResponse, AwsError> {
         let page = requests::tasks::list_tasks(request)?;
-        let cluster = self.cluster(request.cluster.as_deref())?;
+        let cluster = self.cluster_to_read(request.cluster.as_deref())?;
         let after = list::after(page.after.as_deref());
         let rows = self.tasks_asked(cluster, request, after)?;
         let desired = if request.desired_status.is_some() { request.desired_status() } else { LISTED };
@@ -125,11 +137,12 @@ impl<'a> Query<'a> {
         task
     }
 
-    pub(super) fn task_arn(&self, cluster: &ClusterRow, name: &str) -> String {
+    /// The ARN in the failure of a missing task. ECS leaves the cluster out of an ARN that it makes from an id.
+    pub(super) fn missing_task_arn(&self, name: &str) -> String {
         if name.starts_with("arn:") {
             return name.to_owned();
         }
-        self.scope.arn(Resource::Task(cluster.name.to_string(), name.to_owned())).to_string()
+        format!("arn:aws:ecs:{}:{}:task/{name}", self.scope.region, self.scope.account)
     }
 }
 

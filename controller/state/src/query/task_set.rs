@@ -22,7 +22,7 @@ impl<'a> Query<'a> {
         request: &ecs::DescribeTaskSetsRequest,
     ) -> Result<ecs::DescribeTaskSetsResponse, AwsError> {
         requests::describe_task_sets(request)?;
-        let cluster = self.cluster(request.cluster.as_deref())?;
+        let cluster = self.cluster_to_read(request.cluster.as_deref())?;
         let name = request.service.as_deref().unwrap_or_default();
         let service = lookup::service(self.state, self.scope, cluster.id, name);
         let service = service.ok_or_else(|| AwsError::service_not_found(name))?;

@@ -290,7 +290,7 @@ fn a_deployment_begins_ends_and_fails() {
     let (mut world, _) = World::with_service();
     world.apply(Command::UpdateService(Box::new(json(r#"{"service":"web","taskDefinition":"web:2"}"#))));
     golden(&world.events[0], &expect_file!["golden/deployment-in-progress.json"]);
-    assert_eq!(named(&world.events[1]), Some("SERVICE_DEPLOYMENT_IN_PROGRESS"), "beside it, as a service action");
+    assert_eq!(world.events.len(), 1, "only a failure is a service action too");
     let row = world.state.all_services().next().unwrap().clone();
     let primary = world.state.deployment(row.primary_key()).unwrap().clone();
     let mut set = SetDeployment::new(primary.key, primary.version);
@@ -319,6 +319,16 @@ fn a_watcher_gets_what_it_wants() {
         all.append(&mut world.events);
     }
     world.apply(Command::UpdateService(Box::new(json(r#"{"service":"web","forceNewDeployment":true}"#))));
+    all.append(&mut world.events);
+    let action = drydock_state::plan::EmitServiceAction {
+        service: world.state.all_services().next().unwrap().key,
+        level: drydock_state::event::Level::Info,
+        name: "SERVICE_STEADY_STATE".to_owned(),
+        reason: String::new(),
+        instances: Vec::new(),
+        capacity_providers: Vec::new(),
+    };
+    world.apply(Command::Plan(Plan { changes: vec![Change::EmitServiceAction(action)] }));
     all.append(&mut world.events);
     world.register("other");
     all.append(&mut world.events);

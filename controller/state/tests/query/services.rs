@@ -31,7 +31,12 @@ fn a_service_with_its_defaults_and_its_deployment() {
               "deploymentConfiguration": {
                 "deploymentCircuitBreaker": {
                   "enable": false,
-                  "rollback": false
+                  "rollback": false,
+                  "resetOnHealthyTask": true,
+                  "thresholdConfiguration": {
+                    "type": "BOUNDED_PERCENT",
+                    "value": 50
+                  }
                 },
                 "maximumPercent": 200,
                 "minimumHealthyPercent": 100,

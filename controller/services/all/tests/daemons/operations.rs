@@ -128,11 +128,6 @@ fn only_like_aws_refuses_malformed_reads() {
         ("ListDaemons", json!({ "clusterArn": "a b" }), "ServerException"),
         ("ListDaemonTaskDefinitions", json!({ "status": "ALL" }), INVALID),
         ("DescribeDaemonRevisions", json!({ "daemonRevisionArns": [arn("daemon-revision/default/a/1")] }), INVALID),
-        (
-            "DescribeDaemonDeployments",
-            json!({ "daemonDeploymentArns": [arn("daemon-deployment/missing/a/1")] }),
-            "ClusterNotFoundException",
-        ),
     ];
     for (operation, request, _) in &reads {
         site.call(operation, request.clone());

@@ -251,7 +251,8 @@ fn put_provider(run: &Run<'_>) -> Step {
 
 fn delete_provider(run: &Run<'_>) -> Step {
     let request = ecs::DescribeCapacityProvidersRequest { capacity_providers: vec![run.id()], ..Default::default() };
-    let Some(provider) = run.query.describe_capacity_providers(&request)?.capacity_providers.pop() else {
+    let provider = run.query.describe_capacity_providers(&request)?.capacity_providers.pop();
+    let Some(provider) = provider.filter(|provider| provider.status() == ecs::CapacityProviderStatus::Active) else {
         return Ok(());
     };
     remove(run, "DeleteCapacityProvider", json!({ "capacityProvider": run.id() }))?;
@@ -312,12 +313,12 @@ fn service_defaults(run: &Run<'_>) -> Value {
 }
 
 fn put_service(run: &Run<'_>) -> Step {
-    let has_no_count =
-        run.get("SchedulingStrategy") == "DAEMON" || run.properties["DeploymentController"]["Type"] == "EXTERNAL";
+    let is_external = run.properties["DeploymentController"]["Type"] == "EXTERNAL";
+    let default_count = (run.get("SchedulingStrategy") != "DAEMON").then_some(u32::from(!is_external));
     let force = run.get("ForceNewDeployment");
     if run.is_new() {
         run.refuse_existing(|| service(run))?;
-        let fixed = json!({ "ServiceName": run.name, "Tags": tags(run), "DesiredCount": (!has_no_count).then_some(1) });
+        let fixed = json!({ "ServiceName": run.name, "Tags": tags(run), "DesiredCount": default_count });
         call(
             run,
             "CreateService",

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use drydock_model::error::AwsError;
-use drydock_model::error::Origin::Aws;
+use drydock_model::error::Origin::{Aws, Gap};
 use drydock_model::requests::task_sets::{is_code_deploy, is_external};
 use drydock_model::status::ServiceStatus;
 use drydock_proto::ecs;
@@ -32,7 +32,7 @@ pub(super) fn check_connectors(
         return Err(AwsError::invalid_parameter(Aws, "A service can have at most one gateway connector."));
     }
     if !connectors.is_empty() && (is_external(controller) || is_code_deploy(controller)) {
-        return Err(AwsError::invalid_parameter(Aws, "A gateway connector needs the ECS deployment controller."));
+        return Err(AwsError::invalid_parameter(Gap, "A gateway connector needs the ECS deployment controller."));
     }
     Ok(())
 }

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use drydock_model::error::AwsError;
-use drydock_model::error::Origin::Aws;
+use drydock_model::error::Origin::{Aws, Gap};
 use drydock_model::requests::services::check_percents;
 use drydock_model::requests::task_sets as requests;
 use drydock_model::scale::Percent;
@@ -65,7 +65,7 @@ impl Apply<'_> {
         }
         if self.is_between_revisions(service) {
             return Err(AwsError::invalid_parameter(
-                Aws,
+                Gap,
                 "The deployment controller cannot be updated until the service's deployment has completed or was rolled back.",
             ));
         }
