@@ -329,6 +329,8 @@ pub const FOREIGN_ASK_MAX: Duration = Duration::from_secs(1);
 
 /// Bytes of a request on the AWS wire that may carry a zip in base64. A larger request is refused.
 pub const FUNCTION_REQUEST_BYTES_MAX: usize = 70_167_211;
+/// Bytes of a request that carries ECR's largest part of a layer, 20 MiB, in Base64. A larger request is refused.
+pub const LAYER_PART_REQUEST_BYTES_MAX: usize = 27 << 20;
 /// Invocations that the leader's timers have under way, in total and for one function. Further invocations wait.
 pub const TIMER_INVOCATIONS_MAX: usize = 512;
 

@@ -155,34 +155,25 @@ fn health_checks_and_their_grace_period() {
         ",
         expect![[r#"
             instance 1@a
+            checked
             service desired=1
                 a d1 @1 PENDING
                 ACTIVE d1 IN_PROGRESS SCALE_UP
                 “has started 1 tasks: (task a).”
-            deploy checked
-                b d2 @1 PENDING
-                ACTIVE d2 IN_PROGRESS SCALE_UP
-                “has started 1 tasks: (task b).”
             all RUNNING
                 a d1 @1 RUNNING
-                b d2 @1 RUNNING
             explain
                 Stage { stage: "SCALE_UP", in 86400 s } by Others
-                Healthy { tasks: 1, in 40 s } by Time
                 HealthCheck { tasks: 1 } by Agent
-                Replacing { tasks: 1, why: Outdated } by Others
-            b RUNNING UNHEALTHY
-                b d2 @1 RUNNING→STOPPED ServiceSchedulerInitiated
-                “has stopped 1 running tasks: (task b).”
+            a RUNNING UNHEALTHY
+                b d1 @1 PENDING
+                “has started 1 tasks: (task b).”
             explain
                 Stage { stage: "SCALE_UP", in 86400 s } by Others
-                Healthy { tasks: 1, in 40 s } by Time
-                Replacing { tasks: 1, why: Outdated } by Others
-                Stopping { tasks: 1, in 600 s } by Agent
-                Bounds { tasks: 1, lower: 1, upper: 2, deadlock: false } by Others
-            explain b
-                Stop { in 600 s }
-                decided by Some(HealthChecks)
+                Starting { tasks: 1, in 10800 s } by Agent
+                Replacing { tasks: 1, why: Unhealthy } by Others
+            explain a
+                Replacement { why: Unhealthy }
         "#]],
     );
 }
@@ -239,7 +230,7 @@ fn bounds_that_wait_and_bounds_that_forbid() {
                 Replacement { why: Outdated }
             explain b
                 Stop { in 600 s }
-                decided by Some(Deployment { deployment: d1 })
+                decided by Some(Deployment { deployment: d2 })
             all STOPPED
                 b d1 @1 STOPPED→STOPPED ServiceSchedulerInitiated
                 c d2 @1 PENDING
@@ -483,7 +474,7 @@ fn who_decided_that_a_task_stops() {
                 “has stopped 2 running tasks: (task b) (task c).”
             explain b
                 Stop { in 600 s }
-                decided by Some(Deployment { deployment: d1 })
+                decided by Some(Deployment { deployment: d2 })
             delete
                 e d2 @1 RUNNING→STOPPED ServiceSchedulerInitiated
                 f d2 @1 RUNNING→STOPPED ServiceSchedulerInitiated

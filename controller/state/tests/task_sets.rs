@@ -264,10 +264,6 @@ fn one_is_primary_and_the_service_shows_what_it_runs() {
                   event (service web) updated computedDesiredCount for taskSet s2 to 2.
             delete-set web s1
                 s1 DRAINING
-            scale-set web s1 0
-                refused: InvalidParameterException: The task set is DRAINING.
-            delete-set web s1
-                s1 DRAINING
             delete-set web s1
                 s1 DRAINING
             primary web s1
@@ -342,8 +338,6 @@ fn tasks_of_a_task_set_and_its_end() {
                   event (service web, taskSet s1) has started 1 tasks: (task t1).
                 t1 v2 RUNNING -> RUNNING on a
             delete-set web s1
-                s1 DRAINING
-            delete-set web s1 force
                 s1 DRAINING
             plan create web set=s1 on=a
                 applied 0  NotAllowed

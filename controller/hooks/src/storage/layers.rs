@@ -39,7 +39,7 @@ fn fields(request: &Request) -> Result<Members, ApiError> {
     }
 }
 
-fn unavailable(error: BlobError) -> ApiError {
+fn unavailable(error: &BlobError) -> ApiError {
     ApiError::Unavailable(error.to_string())
 }
 
@@ -63,9 +63,9 @@ async fn store(
     fields: Members,
     bytes: Vec<u8>,
 ) -> Result<Answer, ApiError> {
-    let kept = host.store_blob(bytes.into()).await.map_err(unavailable)?;
+    let kept = host.store_blob(bytes.into()).await.map_err(|error| unavailable(&error))?;
     let answer = write(host, caller, operation, fields, &kept.blob).await?;
-    host.confirm_blob(kept).await.map_err(unavailable)?;
+    host.confirm_blob(kept).await.map_err(|error| unavailable(&error))?;
     Ok(answer)
 }
 
@@ -90,7 +90,7 @@ impl Layers {
             return write(host, caller, OPERATION, fields, only).await;
         }
         let _turn = self.loading.lock().await;
-        let bytes = host.load_blobs(&parts).await.map_err(unavailable)?;
+        let bytes = host.load_blobs(&parts).await.map_err(|error| unavailable(&error))?;
         store(host, caller, OPERATION, fields, bytes).await
     }
 
@@ -99,7 +99,7 @@ impl Layers {
         let blob =
             granted(host, uri).ok_or_else(|| refused(Aws, "AccessDenied", "The URL is invalid or has expired."))?;
         let _turn = self.loading.lock().await;
-        host.load_blobs(&[blob]).await.map_err(unavailable)
+        host.load_blobs(&[blob]).await.map_err(|error| unavailable(&error))
     }
 }
 

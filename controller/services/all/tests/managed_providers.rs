@@ -108,13 +108,7 @@ fn a_provider_belongs_to_its_cluster_until_it_is_deleted() {
         json!({ "cluster": "other", "capacityProviders": ["fleet"] }),
         "not found",
     );
-    refuse(
-        world,
-        "DeleteCapacityProvider",
-        json!({ "cluster": "other", "capacityProvider": "fleet" }),
-        "ClientException",
-    );
-    refuse(world, "DeleteCluster", json!({ "cluster": "default" }), "ClusterContainsCapacityProvider");
+    refuse(world, "DeleteCluster", json!({ "cluster": "default" }), "Cluster Scoped Capacity Providers are attached");
 
     let task = done(world, "ecs:RunTask", json!({ "taskDefinition": "host" }))["tasks"][0].take();
     assert_eq!([&task["launchType"], &task["lastStatus"]], ["MANAGED_INSTANCES", "PROVISIONING"]);

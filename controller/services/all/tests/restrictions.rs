@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use drydock_discovery::SERVICE as DISCOVERY;
 use drydock_kit::Origin::Aws;
 use drydock_kit::restrictions::{RECORDS_MAX, ToleratedRequest, standing};
-use drydock_kit::{AwsError, PROBLEM_SHOWN_MS, Query, Restriction, SCHEMA_STRICTER, Service};
+use drydock_kit::{AwsError, Concern, PROBLEM_SHOWN_MS, Query, Restriction, SCHEMA_STRICTER, Service};
 use drydock_services::ALL;
 use drydock_state::{Command, Settings};
 use drydock_world::{Request, World, done, refused, text};
@@ -45,16 +45,19 @@ fn every_restriction_has_its_own_name_and_operations_that_exist() {
     }
 }
 
-/// `UPDATE_EXPECT=1` rewrites the table.
+/// `UPDATE_EXPECT=1` rewrites the tables.
 #[test]
 fn the_manual_describes_every_restriction() {
-    const HEAD: &str = "| service | request |\n|---|---|\n";
+    const HEADS: [&str; 2] = ["| service | request |\n|---|---|\n", "| service | doubtful request |\n|---|---|\n"];
     let mut described = Vec::new();
-    let mut rows = BTreeSet::new();
+    let mut tables = [BTreeSet::new(), BTreeSet::new()];
     for paragraph in include_str!("restrictions.txt").split("\n\n").skip(1) {
         let [subject, names, description] = paragraph.lines().collect::<Vec<_>>()[..] else { panic!("{paragraph}") };
         described.extend(names.split(' '));
-        rows.insert(format!("| {subject} | {description} |\n"));
+        let restrictions = names.split(' ').filter_map(|name| ALL.restriction(name));
+        let doubts: BTreeSet<bool> = restrictions.map(|restriction| restriction.concerns == Concern::Doubt).collect();
+        assert!(doubts.len() <= 1, "doubts need a paragraph of their own: {names}");
+        tables[usize::from(doubts.contains(&true))].insert(format!("| {subject} | {description} |\n"));
     }
     let actual: Vec<&str> = ALL.restrictions().map(|restriction| restriction.name).collect();
     let missing: Vec<_> = actual.iter().filter(|name| !described.contains(name)).collect();
@@ -62,10 +65,13 @@ fn the_manual_describes_every_restriction() {
     assert!(missing.is_empty() && unknown.is_empty(), "restrictions.txt lacks {missing:?}, and has {unknown:?}");
 
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../docs/guides/like-aws.md");
-    let page = std::fs::read_to_string(path).unwrap();
-    let (before, rest) = page.split_once(HEAD).unwrap();
-    let after = rest.split_once("\n\n").unwrap().1;
-    expect_test::expect_file![path].assert_eq(&format!("{before}{HEAD}{}\n{after}", String::from_iter(rows)));
+    let mut page = std::fs::read_to_string(path).unwrap();
+    for (head, rows) in HEADS.into_iter().zip(tables) {
+        let (before, rest) = page.split_once(head).unwrap();
+        let after = rest.split_once("\n\n").unwrap().1;
+        page = format!("{before}{head}{}\n{after}", String::from_iter(rows));
+    }
+    expect_test::expect_file![path].assert_eq(&page);
 }
 
 #[test]

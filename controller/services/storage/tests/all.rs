@@ -3,6 +3,7 @@
 
 mod clean_ups;
 mod condition_keys;
+mod layers;
 mod notifications;
 mod operations;
 mod public_objects;

@@ -148,6 +148,7 @@ impl Address {
             (Ok("lambda"), "CreateFunction" | "UpdateFunctionCode" | "PublishLayerVersion") => {
                 crate::limits::FUNCTION_REQUEST_BYTES_MAX
             }
+            (Ok("ecr"), "UploadLayerPart") => crate::limits::LAYER_PART_REQUEST_BYTES_MAX,
             (Ok("dynamodb" | "firehose" | "kinesis"), _) => crate::limits::DATA_REQUEST_BYTES_MAX,
             _ => crate::limits::API_MESSAGE_BYTES_MAX,
         }

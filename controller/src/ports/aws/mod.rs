@@ -275,6 +275,7 @@ async fn answer(port: &Port, address: &mut Address, head: &Parts, body: Body, id
     if core.services.of(&request).has_own_budget(&request) {
         drop((plain, bytes, share));
     }
+    gate::use_settings_of_role(&mut caller, &request);
     let document = call(port, request, head, &caller, id).await;
     let document = document.map_err(|failure| service.words(failure))?;
     let completed = registry::completed(port, service.signing, (&operation.name, document), head, &caller);

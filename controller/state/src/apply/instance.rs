@@ -109,6 +109,7 @@ impl Apply<'_> {
     /// deregistration it is a new one.
     pub(super) fn register_instance(&mut self, register: &RegisterInstance) -> Answer {
         check_registration(register)?;
+        self.state.check_machine(self.scope, register)?;
         self.register(register, Registered::default())
     }
 

@@ -98,7 +98,7 @@ impl Condition {
     pub(crate) fn datapoints(&self, query: &Query<'_>) -> Vec<Datapoint> {
         let period = shortened(query.state, self.period);
         let spare_seconds = if self.period < 60 { shortened(query.state, HIGH_RESOLUTION_SPARE_SECONDS) } else { 0 };
-        let length = self.periods + SPARE_PERIODS.max((spare_seconds / period) as usize);
+        let length = self.periods + SPARE_PERIODS.max(usize::try_from(spare_seconds / period).unwrap_or(usize::MAX));
         let grid =
             Grid { start: (self.newest_end(query) / 1_000).saturating_sub(period * length as u64), period, length };
         let evaluate =

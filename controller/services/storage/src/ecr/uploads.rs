@@ -17,8 +17,8 @@ use crate::blobs::Blob;
 
 /// Bytes of a layer, which a controller holds in memory to join its parts or to send it. A larger layer is refused.
 const LAYER_BYTES_MAX: u64 = 64 << 20;
-/// Bytes of a part that clients are advised to send. In Base64, such a part fits into a request.
-const PART_BYTES: u64 = 2 << 20;
+/// Bytes of a part that clients are advised to send.
+const PART_BYTES: u64 = 10 << 20;
 /// Parts of an upload. A further part is refused.
 const PARTS_MAX: usize = 256;
 /// Unfinished uploads of a repository. A further upload ends the one that has been idle the longest.
