@@ -6,8 +6,7 @@ use std::collections::BTreeMap;
 use drydock_kit::{AwsError, Query};
 use drydock_proto::agent::Serves;
 use drydock_requests::entrance::{self, Audience};
-use drydock_requests::stores::{parameters, secrets};
-use drydock_requests::{Request, Response, answer, path, restrictions};
+use drydock_requests::{Request, Response, answer, path, restrictions, stores};
 use drydock_services::ALL;
 use drydock_state::{Command, Settings, State};
 use serde_json::Value;
@@ -121,11 +120,8 @@ impl Account {
         let (state, scope) = (self.state()?, scope());
         restrictions::judge(&Query::at(state, &scope, self.now_ms()), request)?;
         let vault = Vault::new(Some(RIGHT_KEY), 0);
-        Ok(match request {
-            Request::Ssm(read) => Response::Ssm(parameters::read(&vault, state, &scope, read)?),
-            Request::SecretsManager(read) => Response::SecretsManager(secrets::read(&vault, state, &scope, read)?),
-            _ => answer::read(state, &scope, self.now_ms(), request, Some(ENDPOINT))?,
-        })
+        let stored = stores::read(&vault, state, &scope, request);
+        Ok(stored.unwrap_or_else(|| answer::read(state, &scope, self.now_ms(), request, Some(ENDPOINT)))?)
     }
 
     fn write(&mut self, request: &Request) -> Result<Response, CallError> {

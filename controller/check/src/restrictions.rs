@@ -1,6 +1,7 @@
 //! Findings about the requests that succeeded here although AWS refuses them. The services have the rules.
 
 use drydock_ec2::JudgedGroup;
+use drydock_ingress::UNMATCHED_CONNECTOR;
 use drydock_kit::restrictions::ToleratedRequest;
 use drydock_kit::{Concern, Registry, restrictions};
 use drydock_proto::control::Respect;
@@ -28,6 +29,11 @@ pub(crate) fn examine(account: &Account<'_>, report: &mut Report) -> Result<(), 
         let fix = match restriction.concerns {
             Concern::Setting => "Correct the request, and then update or replace the resource.",
             Concern::Request => "Correct the request. This finding ends an hour after the last such request.",
+            // The association may be unknown, or be made outside the templates.
+            Concern::Doubt if account.is_offline() && restriction.name == UNMATCHED_CONNECTOR.name => {
+                report.add(REFUSED.not_checked(resource, format!("{message}, as far as the checked files show.")));
+                continue;
+            }
             Concern::Doubt => {
                 let cause = format!("AWS may refuse a request to {operation}: {message}.");
                 let fix =

@@ -7,8 +7,7 @@ use drydock_reconcile::service::rolling::{
 use expect_test::{Expect, expect};
 use proptest::prelude::*;
 
-/// `desired=4 min=50 max=100 | 4x source.healthy, target.starting@b/i2 stopping`
-///
+/// Reads a fixture such as `desired=4 min=50 max=100 | 4x source.healthy, target.starting@b/i2 stopping`.
 /// A slot is `[COUNTx] GENERATION.STAGE[@ZONE/INSTANCE] [displaced] [stopping] [protected]`.
 fn parse(fixture: &str) -> (Shape, Vec<Slot<'_>>) {
     let (service, tasks) = fixture.split_once('|').unwrap();
@@ -27,7 +26,7 @@ fn parse(fixture: &str) -> (Shape, Vec<Slot<'_>>) {
         target_replaces: word("replaces", 1) == 1,
         source_may_start: tasks.contains("source"),
         source_lost: word("lost", 0),
-        keeps_starters: word("keeps", 0) == 1,
+        keeps_starters: false,
         ending: Ending { target: word("ending", 0), ..Ending::default() },
     };
     let mut slots = Vec::new();

@@ -253,7 +253,9 @@ const DEADLINE_WITHIN_LINES: usize = 10;
 fn tests_wait_for_a_condition_never_for_a_time() {
     let sleeps = [concat!("thread::", "sleep("), concat!("time::", "sleep("), concat!("time::", "sleep_until(")];
     let mut wrong = Vec::new();
-    for file in rust().iter().filter(|file| file.path.contains("tests/") && file.path != "tests/src/wait.rs") {
+    // The player of recordings pauses between its polls, and for the cases whose subject is time itself.
+    let may_sleep = ["tests/src/wait.rs", "tests/recordings/src/process.rs"];
+    for file in rust().iter().filter(|file| file.path.contains("tests/") && !may_sleep.contains(&file.path.as_str())) {
         let lines: Vec<&str> = file.text.lines().collect();
         for (at, _) in lines.iter().enumerate().filter(|(_, line)| sleeps.iter().any(|sleep| line.contains(sleep))) {
             // The pause of a loop that asks again until a deadline.

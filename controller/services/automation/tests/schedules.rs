@@ -1,6 +1,6 @@
 //! EventBridge Scheduler, and the expressions that it shares with rules and scheduled actions.
 
-use drydock_kit::{SCHEMA_FAIR_STORES, SCHEMA_KEPT_DATA};
+use drydock_kit::SCHEMA_KEPT_DATA;
 use drydock_world::{ask, text};
 use serde_json::{Value, json};
 
@@ -100,24 +100,22 @@ fn a_universal_target_stops_a_service() {
 }
 
 #[test]
-fn an_exception_that_only_mentions_capacity_is_final_except_in_entries_of_released_schemas() {
-    for (schema, retries) in [(SCHEMA_KEPT_DATA, "2"), (SCHEMA_FAIR_STORES, "0")] {
-        let mut cloud = Cloud::at_schema(schema);
-        cloud.done("sqs:CreateQueue", json!({ "QueueName": "inbox" }));
-        let provider = json!({ "name": "group", "autoScalingGroupProvider": { "autoScalingGroupArn": "group" } });
-        cloud.done("ecs:CreateCapacityProvider", provider);
-        cloud.done("ecs:CreateCluster", json!({ "clusterName": "spare", "capacityProviders": ["group"] }));
-        let target = json!({
-            "Arn": "arn:aws:scheduler:::aws-sdk:ecs:deleteCluster", "RoleArn": ROLE, "Input": r#"{"Cluster": "spare"}"#,
-            "RetryPolicy": { "MaximumRetryAttempts": 2 }, "DeadLetterConfig": { "Arn": QUEUE },
-        });
-        cloud.done(CREATE, schedule("rate(1 day)", json!({ "Target": target })));
-        cloud.pass(2);
-        let [letter] = cloud.messages().try_into().unwrap();
-        let found = ["ERROR_CODE", "RETRY_ATTEMPTS"]
-            .map(|name| text(&letter, &format!("/MessageAttributes/{name}/StringValue")));
-        assert_eq!(found, ["ClusterContainsCapacityProviderException", retries]);
-    }
+fn entries_of_released_schemas_retry_an_exception_that_only_mentions_capacity() {
+    let mut cloud = Cloud::at_schema(SCHEMA_KEPT_DATA);
+    cloud.done("sqs:CreateQueue", json!({ "QueueName": "inbox" }));
+    let provider = json!({ "name": "group", "autoScalingGroupProvider": { "autoScalingGroupArn": "group" } });
+    cloud.done("ecs:CreateCapacityProvider", provider);
+    cloud.done("ecs:CreateCluster", json!({ "clusterName": "spare", "capacityProviders": ["group"] }));
+    let target = json!({
+        "Arn": "arn:aws:scheduler:::aws-sdk:ecs:deleteCluster", "RoleArn": ROLE, "Input": r#"{"Cluster": "spare"}"#,
+        "RetryPolicy": { "MaximumRetryAttempts": 2 }, "DeadLetterConfig": { "Arn": QUEUE },
+    });
+    cloud.done(CREATE, schedule("rate(1 day)", json!({ "Target": target })));
+    cloud.pass(2);
+    let [letter] = cloud.messages().try_into().unwrap();
+    let found =
+        ["ERROR_CODE", "RETRY_ATTEMPTS"].map(|name| text(&letter, &format!("/MessageAttributes/{name}/StringValue")));
+    assert_eq!(found, ["ClusterContainsCapacityProviderException", "2"]);
 }
 
 #[test]

@@ -47,6 +47,7 @@ use gateways::resources::{describe_gateway_resources, describe_gateway_route, li
 use gateways::updates::update_gateway;
 use gateways::{create_gateway, delete_gateway, describe_gateway, list_gateways};
 use proto::state::{IngressAssociation, IngressGateway, ServiceIngress, SharedBalancer};
+pub use restrictions::UNMATCHED_CONNECTOR;
 
 const OPERATIONS: &[Rpc] = drydock_proto::ecs_ingress_operations!(operations!);
 

@@ -28,7 +28,8 @@ static BALANCER_COUNT: Restriction = Restriction {
     stands: |query, arn| gateways::load(query.state, query.scope, arn).is_some(),
 };
 
-static UNMATCHED_CONNECTOR: Restriction = Restriction {
+/// A service has a connector, but its cluster has no gateway that matches it.
+pub static UNMATCHED_CONNECTOR: Restriction = Restriction {
     name: "ecs-gateway-unmatched-connector",
     operations: &["ecs:CreateService", "ecs:UpdateService"],
     resource_type: "AWS::ECS::Service",
