@@ -99,13 +99,29 @@ fn unexpected(request: &Request) -> AwsError {
 ///
 /// # Errors
 /// AWS's exception; or it is no such write.
-pub(crate) fn command(state: &State, scope: &Scope, request: Request, seed: u128) -> Result<Command, AwsError> {
+pub(crate) fn command(state: &State, scope: &Scope, mut request: Request, seed: u128) -> Result<Command, AwsError> {
     if let Request::UpdateContainerAgent(request) = &request {
         return Query::new(state, scope).update_container_agent(request);
     }
     crate::references::look_up_cluster_of_provider(&Query::new(state, scope), &request)?;
+    if let Request::CreateCapacityProvider(creation) = &mut request {
+        name_group_by_arn(state, scope, creation);
+    }
     crate::stranding::check(state, scope, &request)?;
     drydock_reconcile::command_for(state, scope, command_of_ecs(request, state.schema())?, seed)
+}
+
+/// A provider shows its group's ARN, even if it was given the name. A name that a provider already has is left as it is, so that the
+/// group is still recognized as that provider's.
+fn name_group_by_arn(state: &State, scope: &Scope, request: &mut ecs::CreateCapacityProviderRequest) {
+    let Some(provider) = &mut request.auto_scaling_group_provider else { return };
+    let name = provider.auto_scaling_group_arn();
+    let mut known = state.scope_id(scope).into_iter().flat_map(|id| state.capacity_providers(id, None));
+    if !known.any(|row| row.group().auto_scaling_group_arn() == name)
+        && let Some(arn) = state.ask(|service| service.group_arn(state, scope, name))
+    {
+        provider.auto_scaling_group_arn = Some(arn);
+    }
 }
 
 fn command_of_ecs(request: Request, schema: u32) -> Result<Command, AwsError> {

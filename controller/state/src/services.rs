@@ -193,6 +193,16 @@ pub trait Integration: Sync {
         None
     }
 
+    /// The ARN of the Auto Scaling group with this name or ARN.
+    fn group_arn(&self, state: &State, scope: &Scope, group: &str) -> Option<String> {
+        None
+    }
+
+    /// The id and the zone of each machine that Auto Scaling groups have registered in a target group.
+    fn machines_in(&self, state: &State, scope: &Scope, target_group: &str) -> Option<Vec<(String, String)>> {
+        None
+    }
+
     /// The availability zone of a recorded EC2 instance.
     fn zone_of_instance(&self, state: &State, scope: &Scope, id: &str) -> Option<String> {
         None

@@ -62,9 +62,8 @@ async fn blue_becomes_green_by_hand() -> Result<()> {
 
     task_set(&cluster, "update", &[green, "--scale", "100", "--wait"])?;
     task_set(&cluster, "set-primary", &[green])?;
-    let refused = cluster.command(&["task-set", "delete", SERVICE, blue])?;
-    assert!(refused.code == 1 && refused.stderr.contains("scaled above 0"), "{}", refused.stderr);
-    task_set(&cluster, "update", &[blue, "--scale", "0"])?;
+    let refused = cluster.command(&["task-set", "delete", SERVICE, green])?;
+    assert!(refused.code == 1 && refused.stderr.contains("Primary TaskSet"), "{}", refused.stderr);
     task_set(&cluster, "delete", &[blue, "--wait"])?;
     let shown = ecs.service(SERVICE).await?;
     let sets: Vec<(&str, &str)> = shown.task_sets.iter().map(|set| (set.id(), set.status())).collect();

@@ -14,6 +14,7 @@ mod fargate;
 mod file_systems;
 mod gateways;
 mod generated;
+mod group_events;
 mod handovers;
 mod managed_instances;
 mod managed_providers;

@@ -146,8 +146,13 @@ fn schedule(records: &Records<'_>, fields: &Members) -> Entry {
 
 fn rule(records: &Records<'_>, fields: &Members) -> Entry {
     let pattern: Value = serde_json::from_str(fields.text("EventPattern")).unwrap_or_default();
+    // Auto Scaling sends only some of its events.
+    let detail_types = pattern.list("detail-type");
+    let is_sent =
+        |kind: &Value| kind == "EC2 Instance Launch Successful" || kind == "EC2 Instance Terminate Successful";
+    let hears_groups = detail_types.is_empty() || detail_types.iter().any(is_sent);
     let is_silent = |source: &str| {
-        source.strip_prefix("aws.").is_some_and(|name| {
+        source.strip_prefix("aws.").filter(|name| !(*name == "autoscaling" && hears_groups)).is_some_and(|name| {
             !["ecs", "cloudwatch", "application-autoscaling", "states", "codebuild", "codepipeline", "ecr", "s3"]
                 .contains(&name)
         })
@@ -157,7 +162,7 @@ fn rule(records: &Records<'_>, fields: &Members) -> Entry {
         Some("Drydock has no CloudTrail".to_owned())
     } else {
         let silent = sources.first().filter(|_| sources.iter().all(|source| source.as_str().is_some_and(is_silent)));
-        silent.map(|source| format!("Drydock sends no events from the source {source}"))
+        silent.map(|source| format!("Drydock sends no such events from the source {source}"))
     };
     Entry::new(fields.text("Name"), consequence(records, "rule", fields, problem), Vec::new())
 }

@@ -60,6 +60,14 @@ impl Integration for Ec2 {
         Some(u32::try_from(found.least()).unwrap_or(u32::MAX))
     }
 
+    fn group_arn(&self, state: &State, scope: &Scope, group: &str) -> Option<String> {
+        Group::called(&records(state, scope, state.now(), 0), group).map(|group| group.arn().to_owned())
+    }
+
+    fn machines_in(&self, state: &State, scope: &Scope, target_group: &str) -> Option<Vec<(String, String)>> {
+        Some(crate::autoscaling::balancing::targets(&records(state, scope, state.now(), 0), target_group))
+    }
+
     fn zone_of_instance(&self, state: &State, scope: &Scope, id: &str) -> Option<String> {
         let zone = recorded::zone_of_instance(state, scope, id);
         if zone.is_some() || state.schema() < SCHEMA_FAIR_STORES {

@@ -128,6 +128,7 @@ pub static SERVICE: Service = Service {
     ],
     restrictions: &[
         &policy_rules::ENDPOINT,
+        &autoscaling::restrictions::FOREIGN_TARGET_GROUP,
         &autoscaling::restrictions::MISSING_GROUP,
         &autoscaling::restrictions::UNPROTECTED_GROUP,
     ],

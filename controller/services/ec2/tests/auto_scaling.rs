@@ -204,6 +204,8 @@ fn a_refresh_drains_one_machine_after_the_other() {
 #[test]
 fn a_machine_without_an_agent_needs_nobody_and_one_with_it_says_that_it_does() {
     let w = &mut world("echo hello");
+    // The group's own timer announces the launches.
+    w.run_timers();
     assert_eq!((states(w), list(w)), (vec!["InService 1".to_owned(); 2], ListMachinesResponse::default()));
     let w = &mut world("[settings.ecs]\ncluster = \"shop\"");
     w.now += MINUTE;

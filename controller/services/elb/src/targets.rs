@@ -271,7 +271,9 @@ pub(super) fn describe_target_health(
         target_health: Some(found.health),
         ..TargetHealthDescription::default()
     };
-    let all: Vec<_> = targets_of(state, scope, &group, query.now).into_iter().map(describe).collect();
+    let mut targets = targets_of(state, scope, &group, query.now);
+    add_machines(state, scope, &group, &mut targets);
+    let all: Vec<_> = targets.into_iter().map(describe).collect();
     if request.targets.is_empty() {
         return Ok(DescribeTargetHealthOutput { target_health_descriptions: all });
     }
@@ -294,5 +296,23 @@ fn unknown(asked: &TargetDescription, port: Option<i32>) -> TargetHealthDescript
         health_check_port: port.map(|port| port.to_string()),
         target_health: Some(health),
         ..TargetHealthDescription::default()
+    }
+}
+
+/// Adds the machines of Auto Scaling groups. They are only described, because nothing listens on a machine's own ports.
+fn add_machines(state: &State, scope: &Scope, group: &TargetGroup, targets: &mut Vec<GroupTarget>) {
+    if group.target_type() != TargetTypeEnum::Instance {
+        return;
+    }
+    let load_balancer = load_balancer_of(state, scope, group);
+    let port = u32::try_from(group.port()).unwrap_or_default();
+    for (id, zone) in
+        state.ask(|service| service.machines_in(state, scope, group.target_group_arn())).into_iter().flatten()
+    {
+        if !targets.iter().any(|known| known.target.id == id && known.target.port == port) {
+            let health = health(false, None, &zone, load_balancer.as_ref());
+            let target = edge::Target { id, port, availability_zone: zone, ..edge::Target::default() };
+            targets.push(GroupTarget { target, health });
+        }
     }
 }

@@ -59,6 +59,9 @@ pub(crate) struct Fleet {
     pub(crate) machines: Vec<Machine>,
     /// The newest first.
     pub(super) refreshes: Vec<Refresh>,
+    /// The ids of the machines whose launch needs no further event. Records of earlier schemas must stay without the field.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) announced: Vec<String>,
 }
 
 /// An Auto Scaling group.
@@ -95,6 +98,10 @@ impl Group {
         text(&self.members, "AutoScalingGroupName")
     }
 
+    pub(crate) fn arn(&self) -> &str {
+        text(&self.members, "AutoScalingGroupARN")
+    }
+
     /// The fewest machines that it may have.
     pub(crate) fn least(&self) -> u64 {
         number(&self.members, "MinSize")
@@ -125,7 +132,7 @@ impl Group {
 
     /// Whether a capacity provider names it so: ECS takes its ARN or its name.
     pub(crate) fn is_called(&self, name: &str) -> bool {
-        name == self.name() || name == text(&self.members, "AutoScalingGroupARN")
+        name == self.name() || name == self.arn()
     }
 
     /// The group with this name or ARN.

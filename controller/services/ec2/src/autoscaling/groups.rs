@@ -11,7 +11,7 @@ use drydock_model::ids;
 use serde_json::{Value, json};
 
 use super::fleet::{Group, MACHINES_MAX, Machine, Phase};
-use super::{GROUP, HOOK, WARM_POOL, launch};
+use super::{GROUP, HOOK, WARM_POOL, balancing, launch};
 use crate::recorded::version_of;
 
 /// After this an activity says that nobody starts the machine, so that clients stop waiting.
@@ -225,6 +225,15 @@ fn warm_pool(records: &Records<'_>, group: &Group) -> Option<(String, Value)> {
     Some(("WarmPoolConfiguration".to_owned(), found.members.into()))
 }
 
+/// ECS tags the group of a capacity provider. Terraform then plans to remove the tag, so only `like_aws` shows it.
+fn tag_of_provider(records: &Records<'_>, group: &Group) -> Option<Value> {
+    const KEY: &str = "AmazonECSManaged";
+    let is_declared = items(&group.members, "Tags").any(|tag| text(tag, "Key") == KEY);
+    (records.state.settings().like_aws && !is_declared && group.provider(records).is_some()).then(|| {
+        json!({ "ResourceId": group.name(), "ResourceType": "auto-scaling-group", "Key": KEY, "Value": "", "PropagateAtLaunch": true })
+    })
+}
+
 /// Whether a group has a tag that a filter asks for.
 fn has_tag(records: &Records<'_>, group: &Members, filter: &Members) -> Result<bool, AwsError> {
     let (name, values) = (text(filter, "Name"), texts(filter.get("Values")));
@@ -262,6 +271,9 @@ pub(super) fn describe(records: &Records<'_>, given: &Members) -> Answered {
         members.insert("Instances".to_owned(), machines.map(|machine| instance(&group, machine)).collect());
         members.insert("TargetGroupARNs".to_owned(), target_groups(&group).collect());
         members.extend(warm_pool(records, &group));
+        if let (Some(tag), Some(Value::Array(tags))) = (tag_of_provider(records, &group), members.get_mut("Tags")) {
+            tags.push(tag);
+        }
         members
     };
     let (found, next) = page(records, kind, given, found)?;
@@ -284,7 +296,7 @@ pub(super) fn describe_warm_pool(records: &Records<'_>, given: &Members) -> Answ
 
 fn activity(group: &Group, at: Millis, description: &str, status: &str, message: Option<&str>) -> Value {
     let bits = description.bytes().fold(u128::from(at), |bits, byte| ids::hash(bits, byte.into()));
-    let is_over = matches!(status, "Successful" | "Failed");
+    let is_over = matches!(status, "Successful" | "Failed" | "Cancelled");
     without_nulls(json!({
         "ActivityId": ids::uuid(bits, 0), "AutoScalingGroupName": group.name(), "Description": description, "Cause": description,
         "StartTime": seconds(at), "EndTime": seconds(at).filter(|_| is_over), "StatusCode": status, "StatusMessage": message,
@@ -319,7 +331,10 @@ fn activities(records: &Records<'_>, group: &Group) -> Vec<Value> {
     let of_machine = |machine: &Machine| {
         let launching = format!("Launching a new EC2 instance: {}", machine.id);
         match machine.phase {
-            Phase::InService => activity(group, machine.since, &launching, "Successful", unread(machine)),
+            Phase::InService => match balancing::obstacle(records, group, machine) {
+                Some(why) => activity(group, machine.since, &launching, "Cancelled", Some(&why)),
+                None => activity(group, machine.since, &launching, "Successful", unread(machine)),
+            },
             Phase::Pending if records.now < machine.since + UNSTARTED_MS => {
                 activity(group, machine.since, &launching, "PreInService", None)
             }
@@ -453,7 +468,7 @@ fn sources(given: &Members) -> Vec<Value> {
     all.map(|(id, kind)| json!({ "Identifier": id, "Type": kind.unwrap_or("elbv2") })).collect()
 }
 
-fn target_groups(group: &Group) -> impl Iterator<Item = &str> {
+pub(super) fn target_groups(group: &Group) -> impl Iterator<Item = &str> {
     items(&group.members, "TrafficSources")
         .filter(|one| text(one, "Type") == "elbv2")
         .map(|one| text(one, "Identifier"))

@@ -39,6 +39,7 @@ pub(crate) const TIMER: Timer = table::timer("autoscaling/group/", |row, query| 
 fn is_due(records: &Records<'_>, group: &Group) -> bool {
     let mut settled = group.clone();
     settled.settle(records);
+    settled.take_events(records);
     settled != *group || !behind(records, group).is_empty()
 }
 
@@ -129,17 +130,21 @@ fn list_machines(query: &Query<'_>, _: &ListMachinesRequest) -> Result<ListMachi
 }
 
 fn report_machines(apply: &mut Apply<'_>, request: &ReportMachinesRequest) -> Result<ReportMachinesResponse, Fail> {
-    let (bits, mut changes) = (apply.ids.bits(), Vec::new());
+    let (bits, mut changes, mut events) = (apply.ids.bits(), Vec::new(), Vec::new());
     for (at, known) in (0_u32..).zip(Group::all(&records(apply.state, apply.scope, apply.now, 0))) {
         let records = records(apply.state, apply.scope, apply.now, ids::hash(bits, at));
         let mut group = known.clone();
         group.start(&request.started, apply.now);
         group.settle(&records);
+        events.extend(group.take_events(&records));
         if group != known {
             changes.push(group.put(&records)?);
         }
     }
     make(apply, apply.scope, changes);
+    for event in &events {
+        drydock_kit::announce(apply, event, &[]);
+    }
     managed::writes::note_started(apply, &request.started);
     tell_ecs(apply, &request.ended)?;
     give_up_tasks(apply, &request.stopped)?;

@@ -1,7 +1,9 @@
 //! EC2 Auto Scaling: groups, whose machines are agents, and what hangs on them and is only remembered. [`fleet`] decides which
 //! machines a group has; [`crate::autoscaling::machines`] tells whoever starts them.
 
+pub(crate) mod balancing;
 pub(crate) mod ecs_config;
+mod events;
 pub(crate) mod fleet;
 mod groups;
 pub(super) mod instances;

@@ -1,4 +1,4 @@
-//! What AWS requires of the Auto Scaling group of a capacity provider. Records have the provider's name.
+//! What AWS requires of an Auto Scaling group's target groups, and of the group of a capacity provider.
 
 use std::sync::Arc;
 
@@ -51,6 +51,30 @@ pub(crate) static UNPROTECTED_GROUP: Restriction = Restriction {
     concerns: Concern::Setting,
     stands: |query, name| provider(query, name).is_some_and(|row| check_protection(query, &row.group()).is_err()),
 };
+
+pub(crate) static FOREIGN_TARGET_GROUP: Restriction = Restriction {
+    name: "autoscaling-target-group-region",
+    operations: &["autoscaling:CreateAutoScalingGroup", "autoscaling:AttachLoadBalancerTargetGroups"],
+    resource_type: "AWS::AutoScaling::AutoScalingGroup",
+    resource: |query, request| {
+        foreign_target_group(query, request).and(request["AutoScalingGroupName"].as_str().map(str::to_owned))
+    },
+    judge: |query, request| match foreign_target_group(query, request) {
+        Some(arn) => {
+            let text = format!("The target group {arn} isn't in the region {}.", query.scope.region);
+            Err(drydock_kit::refused(Origin::Given(Premise::Scope), "ValidationError", text))
+        }
+        None => Ok(()),
+    },
+    ..Restriction::OF_SHELL
+};
+
+/// A check of templates may only have guessed its region, so this is judged only under `like_aws`.
+fn foreign_target_group<'a>(query: &Query<'_>, request: &'a Value) -> Option<&'a str> {
+    let mut arns = request["TargetGroupARNs"].as_array()?.iter().filter_map(Value::as_str);
+    let is_foreign = |arn: &&str| arn.split(':').nth(3).is_some_and(|region| region != query.scope.region);
+    arns.find(is_foreign).filter(|_| query.state.settings().like_aws)
+}
 
 /// The Auto Scaling group on which a record of these restrictions rests.
 #[derive(Debug, Clone)]

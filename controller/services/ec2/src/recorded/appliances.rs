@@ -242,6 +242,12 @@ fn detach_interface(apply: &mut Apply<'_>, given: &Members) -> Answered {
 fn delete_interface(apply: &mut Apply<'_>, given: &Members) -> Answered {
     no_trial(given)?;
     let id = text(given, "NetworkInterfaceId");
+    let is_managed = |one: &NetworkInterface| one.network_interface_id() == id && one.requester_managed != Some(false);
+    if apply.schema >= drydock_kit::SCHEMA_FAIR_STORES
+        && crate::interfaces::interfaces(apply.state, apply.scope).iter().any(is_managed)
+    {
+        return Err(refused(Aws, "InvalidParameterValue", format!("Network interface '{id}' is currently in use.")));
+    }
     check_available(&interface(apply, id)?)?;
     apply.remove_document::<NetworkInterface>(apply.scope, id);
     forget(apply, id);
