@@ -146,8 +146,14 @@ impl Core {
     /// # Errors
     /// Both refuse it, for different reasons: this release's is the true one.
     pub(crate) fn is_new(&self, stamp: &Stamp, caller: &Caller, command: &Command) -> Result<bool, ApiError> {
-        // Deleting what is gone is forgiven now, and scripts do it by accident.
-        if matches!(command, Command::DeleteCluster(_) | Command::DeleteService(_)) {
+        // Repeating these calls is forgiven now, and scripts do it by accident.
+        if matches!(
+            command,
+            Command::DeleteCluster(_)
+                | Command::DeleteService(_)
+                | Command::DeleteCapacityProvider(_)
+                | Command::DeregisterContainerInstance(_)
+        ) {
             return Ok(false);
         }
         let version = self.view.now();

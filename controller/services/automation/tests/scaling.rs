@@ -293,3 +293,26 @@ fn invalid_requests_are_refused() {
         cloud.refused(&format!("application-autoscaling:{operation}"), for_web(request), "ValidationException");
     }
 }
+
+#[test]
+fn entries_of_released_schemas_keep_the_words_of_their_refusals() {
+    let mut cloud = Cloud::at_schema(drydock_kit::SCHEMA_KEPT_DATA);
+    cloud.start_service(json!({}));
+    call(&mut cloud, "RegisterScalableTarget", json!({ "MinCapacity": 1, "MaxCapacity": 4 }));
+    let overlapping = step_policy("steps", &[(Some(0), Some(20), 1), (Some(10), None, 2)], json!({}));
+    for (operation, request, message) in [
+        (
+            "RegisterScalableTarget",
+            json!({ "MinCapacity": 5, "MaxCapacity": 4 }),
+            "ValidationException: Maximum capacity cannot be less than minimum capacity, nor either less than 0.",
+        ),
+        ("PutScalingPolicy", overlapping, "ValidationException: Step adjustment intervals cannot overlap or have gaps"),
+        (
+            "DeregisterScalableTarget",
+            json!({ "ResourceId": "service/default/other" }),
+            "ObjectNotFoundException: No scalable target registered",
+        ),
+    ] {
+        cloud.refused(&format!("application-autoscaling:{operation}"), for_web(request), message);
+    }
+}

@@ -2,15 +2,9 @@
 
 use std::ops::RangeInclusive;
 
+use drydock_kit::AwsError;
 use drydock_kit::Origin::{self, Aws, Gap};
-pub(super) use drydock_kit::refused;
-use drydock_kit::{AwsError, SCHEMA_FAIR_STORES};
-
-/// Chooses between two forms of a refusal. Stacks and workflows store the refusals of their calls, so entries before schema 8 keep the
-/// `earlier` form.
-pub(super) fn reworded<T>(schema: u32, earlier: T, current: T) -> T {
-    if schema < SCHEMA_FAIR_STORES { earlier } else { current }
-}
+pub(super) use drydock_kit::{refused, reworded};
 
 /// Of what is wrong by itself.
 pub(super) fn invalid(origin: Origin, message: impl Into<String>) -> AwsError {

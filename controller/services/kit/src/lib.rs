@@ -62,6 +62,12 @@ pub fn refused(origin: Origin, exception: &'static str, message: impl Into<Strin
     AwsError::new(origin, ExceptionName::Own(exception), message)
 }
 
+/// Chooses between two forms of a refusal. Stacks and workflows store the refusals of their calls, so entries before schema 8 keep the
+/// `earlier` form.
+pub fn reworded<T>(schema: u32, earlier: T, current: T) -> T {
+    if schema < SCHEMA_FAIR_STORES { earlier } else { current }
+}
+
 /// A time in the format of RFC 3339 with its milliseconds, and with `zone` at the end.
 #[must_use]
 pub fn time_text(at: Millis, zone: &str) -> String {

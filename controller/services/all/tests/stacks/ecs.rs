@@ -190,3 +190,20 @@ fn a_provider_loses_the_settings_that_its_template_drops() {
         assert_eq!(provider["infrastructureOptimization"]["scaleInAfter"] == -1, keeps_instances);
     }
 }
+
+#[test]
+fn a_stack_leaves_an_existing_provider_of_its_group_alone() {
+    let mut account = Cloud::new();
+    let provider = json!({ "name": "pool", "autoScalingGroupProvider": { "autoScalingGroupArn": "machines" } });
+    done(&mut account.world, "ecs:CreateCapacityProvider", provider);
+    let properties = json!({ "Name": "pool", "AutoScalingGroupProvider": { "AutoScalingGroupArn": "machines" } });
+    let template =
+        json!({ "Resources": { "Pool": { "Type": "AWS::ECS::CapacityProvider", "Properties": properties } } });
+
+    let stack = account.run("CreateStack", Cloud::request("app", &template.to_string(), &[]));
+    assert_eq!(stack["StackStatus"], "ROLLBACK_COMPLETE");
+    let events = account.events(&stack["StackId"]);
+    assert!(events.iter().any(|event| event.contains("pool already exists")), "{events:#?}");
+    let response = done(&mut account.world, "ecs:DescribeCapacityProviders", json!({ "capacityProviders": ["pool"] }));
+    assert_eq!(response["capacityProviders"][0]["status"], "ACTIVE");
+}

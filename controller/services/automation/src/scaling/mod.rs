@@ -15,7 +15,7 @@ pub(crate) use activities::{STEP, take_step};
 pub use decision::explain;
 use drydock_kit::Origin::Aws;
 use drydock_kit::table::{Does, Endpoint, Kind, Members, Operation, Pages, Records, Table, Tagging};
-use drydock_kit::{AwsError, Millis, Protocol};
+use drydock_kit::{AwsError, Millis, Protocol, reworded};
 pub(crate) use policies::notify;
 pub(crate) use restrictions::{FILTERS, SYSTEM_TAGS, TARGET_FILTERS, ZONE_SPELLING};
 use serde_json::{Value, json};
@@ -154,7 +154,12 @@ fn with_role(records: &Records<'_>, members: &mut Members) -> Result<(), AwsErro
     if let (Some(min), Some(max)) = (capacity("MinCapacity"), capacity("MaxCapacity"))
         && (min < 0 || max < min)
     {
-        return Err(records.invalid(Aws, "Maximum capacity cannot be less than minimum capacity"));
+        let text = reworded(
+            records.state.schema(),
+            "Maximum capacity cannot be less than minimum capacity, nor either less than 0.",
+            "Maximum capacity cannot be less than minimum capacity",
+        );
+        return Err(records.invalid(Aws, text));
     }
     let namespace = members.get("ServiceNamespace").and_then(Value::as_str).unwrap_or_default();
     let arn = linked_role(records, namespace);

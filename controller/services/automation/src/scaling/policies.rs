@@ -3,7 +3,7 @@
 use drydock_kit::Origin::{self, Aws, Gap};
 use drydock_kit::table::rows::{set, some};
 use drydock_kit::table::{Changed, Members, Records, changes, write_by_name};
-use drydock_kit::{Apply, AwsError, Query, refused};
+use drydock_kit::{Apply, AwsError, Query, refused, reworded};
 use serde_json::{Value, json};
 
 use super::target::{Target, name_of, names_in};
@@ -61,7 +61,7 @@ pub(super) fn check(records: &Records<'_>, given: &mut Members) -> Result<(), Aw
             Err(Flaw::new(Aws, "You cannot change a StepScaling policy to a non StepScaling policy, or vice versa."))
         }
         _ if whole.text("ServiceNamespace") != "ecs" => Ok(()),
-        "StepScaling" => check_steps(whole.field(STEPS)),
+        "StepScaling" => check_steps(whole.field(STEPS), records.state.schema()),
         "TargetTrackingScaling" => check_tracking(records, &whole),
         _ => Ok(()),
     };
@@ -72,31 +72,46 @@ fn is_not_a_count(configuration: &Value, name: &str) -> bool {
     configuration.has(name) && configuration.count(name).is_none()
 }
 
-fn check_steps(configuration: &Value) -> Result<(), Flaw> {
+fn check_steps(configuration: &Value, schema: u32) -> Result<(), Flaw> {
     let (steps, kind) = (configuration.list("StepAdjustments"), configuration.text("AdjustmentType"));
     let mut ranges: Vec<_> = steps.iter().map(bounds).collect();
     ranges.sort_unstable();
     let (lowest, highest) = (ranges.first().map_or(0, |range| range.0), ranges.last().map_or(0, |range| range.1));
+    let wrong_count = |text| reworded(schema, "A step scaling policy must have 1 to 20 step adjustments.", text);
+    let wrong_intervals =
+        |text| reworded(schema, "Step adjustment intervals cannot overlap or have gaps between them.", text);
     first_problem(&[
-        (steps.is_empty(), Aws, "There must be at least one step adjustment"),
-        (steps.len() > STEPS_MAX, Origin::Quota, "A step scaling policy can have at most 20 step adjustments."),
+        (steps.is_empty(), Aws, wrong_count("There must be at least one step adjustment")),
+        (
+            steps.len() > STEPS_MAX,
+            Origin::Quota,
+            wrong_count("A step scaling policy can have at most 20 step adjustments."),
+        ),
         (kind.is_empty(), Aws, "A step scaling policy must have an adjustment type."),
         (is_not_a_count(configuration, "Cooldown"), Aws, "Cooldown cannot be negative."),
         (
             ranges.contains(&(i128::MIN, i128::MAX)),
             Aws,
-            "Both lower and upper bounds of a step adjustment cannot be left unspecified",
+            reworded(
+                schema,
+                "Both lower and upper bounds of a step adjustment cannot be left unspecified.",
+                "Both lower and upper bounds of a step adjustment cannot be left unspecified",
+            ),
         ),
         (
             ranges.iter().any(|(lower, upper)| lower >= upper),
             Aws,
             "Lower bound must be less than upper bound for a step adjustment.",
         ),
-        (ranges.windows(2).any(|pair| pair[0].1 > pair[1].0), Aws, "Step adjustment intervals cannot overlap"),
+        (
+            ranges.windows(2).any(|pair| pair[0].1 > pair[1].0),
+            Aws,
+            wrong_intervals("Step adjustment intervals cannot overlap"),
+        ),
         (
             ranges.windows(2).any(|pair| pair[0].1 < pair[1].0),
             Aws,
-            "Step adjustment intervals cannot have gaps between them",
+            wrong_intervals("Step adjustment intervals cannot have gaps between them"),
         ),
         (
             lowest < 0 && lowest != i128::MIN,

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use drydock_kit::Origin::{self, Aws};
 use drydock_kit::table::{Changed, Members, Records};
-use drydock_kit::{Apply, AwsError, Leader, SCHEMA_FAIR_STORES, Scope, State, refused};
+use drydock_kit::{Apply, AwsError, Leader, SCHEMA_FAIR_STORES, Scope, State, refused, reworded};
 use drydock_model::status::ServiceStatus;
 use drydock_state::row::ServiceRow;
 use serde_json::{Value, json};
@@ -120,10 +120,12 @@ pub(super) fn check_target(records: &Records<'_>, given: &mut Members) -> Result
     if is_ecs && service.is_none() {
         return Err(records.invalid(Origin::missing(id), format!("ECS service doesn't exist: {id:.600}")));
     }
+    // In earlier entries, the table refuses a missing capacity in its own words.
+    let needs_bounds = !exists && records.state.schema() >= SCHEMA_FAIR_STORES;
     first_problem(&[
         (is_ecs && service.is_some_and(|row| row.is_daemon()), Aws, "A service with the DAEMON scheduling strategy can't be scaled."),
-        (!exists && !given.has("MinCapacity"), Aws, "Minimum capacity must be specified"),
-        (!exists && !given.has("MaxCapacity"), Aws, "Maximum capacity must be specified"),
+        (needs_bounds && !given.has("MinCapacity"), Aws, "Minimum capacity must be specified"),
+        (needs_bounds && !given.has("MaxCapacity"), Aws, "Maximum capacity must be specified"),
         (["MinCapacity", "MaxCapacity"].iter().any(|name| given.has(name) && given.count(name).is_none()), Aws, "A capacity must be a whole number that isn't negative."),
         (
             exists && given.field("Tags").as_object().is_some_and(|tags| !tags.is_empty()), Aws,
@@ -138,14 +140,14 @@ pub(super) fn check_deregistration(records: &Records<'_>, given: &mut Members) -
     let text = "No scalable target found for service namespace: {ServiceNamespace}, resource ID: {ResourceId}, scalable \
                 dimension: {ScalableDimension}";
     let name = records.name(records.kind(TARGET), given)?;
-    match records.get(&name) {
-        Some(_) => Ok(()),
-        None => Err(records.refused(
-            Origin::missing(given.text("ScalableDimension")),
-            ("ObjectNotFoundException", text),
-            &[&*given],
-        )),
+    if records.get(&name).is_some() || records.state.schema() < SCHEMA_FAIR_STORES {
+        return Ok(());
     }
+    Err(records.refused(
+        Origin::missing(given.text("ScalableDimension")),
+        ("ObjectNotFoundException", text),
+        &[&*given],
+    ))
 }
 
 /// The error for a missing action names its target by the UUID whose digits end the target's ARN.
@@ -164,7 +166,7 @@ pub(super) fn check_deletion_of_action(records: &Records<'_>, given: &mut Member
         groups.join("-"),
         given.text("ScheduledActionName")
     );
-    Err(AwsError { message, ..error })
+    reworded(records.state.schema(), Ok(()), Err(AwsError { message, ..error }))
 }
 
 pub(super) fn bad_time_zone(name: &str) -> AwsError {
@@ -233,7 +235,7 @@ pub(super) fn check_action(records: &Records<'_>, given: &mut Members) -> Result
         (
             given.has("EndTime") && given.time("EndTime") < given.time("StartTime"),
             Aws,
-            "StartTime must be before EndTime",
+            reworded(records.state.schema(), "EndTime cannot be before StartTime.", "StartTime must be before EndTime"),
         ),
     ])
     .map_err(|flaw| records.invalid(flaw.origin, flaw.text))

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use drydock_kit::Origin::{self, Aws, Gap};
 use drydock_kit::resources::Failure;
 use drydock_kit::resources::{Purpose, ResourceType, Run, Step, Stop, Wave, camel, capitalized, items, text};
-use drydock_kit::{Millis, Registry};
+use drydock_kit::{Millis, Registry, SCHEMA_FAIR_STORES};
 use drydock_model::arn::short_name;
 use drydock_model::reasons::{ServiceEvent, StopReason};
 use drydock_model::requests::{capacity_providers, daemon, services};
@@ -224,6 +224,10 @@ fn put_provider(run: &Run<'_>) -> Step {
     let mut request =
         run.request("AutoScalingGroupProvider ManagedInstancesProvider ClusterName>Cluster", json!({ "Name": name }));
     if run.is_new() {
+        // From this schema on, ECS returns an existing provider of the same group, which the stack would adopt and later delete.
+        if run.query.state.schema() >= SCHEMA_FAIR_STORES {
+            run.refuse_existing(|| active_provider(run, name.clone())?.ok_or_else(|| run.missing()))?;
+        }
         request["Tags"] = tags(run);
         call(run, "CreateCapacityProvider", &request)?;
         run.created(name, "");
@@ -249,12 +253,14 @@ fn put_provider(run: &Run<'_>) -> Step {
     retag(run, &run.arn("ecs", &format!("capacity-provider/{name}")).into())
 }
 
-fn delete_provider(run: &Run<'_>) -> Step {
-    let request = ecs::DescribeCapacityProvidersRequest { capacity_providers: vec![run.id()], ..Default::default() };
+fn active_provider(run: &Run<'_>, name: String) -> Step<Option<ecs::CapacityProvider>> {
+    let request = ecs::DescribeCapacityProvidersRequest { capacity_providers: vec![name], ..Default::default() };
     let provider = run.query.describe_capacity_providers(&request)?.capacity_providers.pop();
-    let Some(provider) = provider.filter(|provider| provider.status() == ecs::CapacityProviderStatus::Active) else {
-        return Ok(());
-    };
+    Ok(provider.filter(|provider| provider.status() == ecs::CapacityProviderStatus::Active))
+}
+
+fn delete_provider(run: &Run<'_>) -> Step {
+    let Some(provider) = active_provider(run, run.id())? else { return Ok(()) };
     remove(run, "DeleteCapacityProvider", json!({ "capacityProvider": run.id() }))?;
     // The call succeeds even if the provider stays, and a provider of Managed Instances would then keep its cluster.
     match provider.managed_instances_provider {

@@ -4,7 +4,7 @@ use drydock_kit::Origin::{self, Aws};
 use drydock_kit::table::rows::{items, set};
 use drydock_kit::table::template::text;
 use drydock_kit::table::{Answered, Decided, Does, Kind, Members, Records, typed};
-use drydock_kit::{AwsError, Leader, SCHEMA_FAIR_STORES, refused};
+use drydock_kit::{AwsError, Leader, refused, reworded};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -69,7 +69,8 @@ impl Vpc {
         if !zone.contains_key("VPC") {
             let message =
                 format!("Attempting to associate public zone: {} with vpc: {}", last(text(zone, "Id")), self.id);
-            let message = reworded(records, "A VPC can't be associated with a public hosted zone.", &message);
+            let message =
+                reworded(records.state.schema(), "A VPC can't be associated with a public hosted zone.", &message);
             return Err(refused(Aws, "PublicZoneVPCAssociation", message));
         }
         let mut vpcs = self.others(zone, list);
@@ -84,11 +85,6 @@ impl Vpc {
         zone.insert(list.to_owned(), vpcs.into());
         Ok(())
     }
-}
-
-/// Stacks and workflows store the refusals of their calls, so entries before schema 8 keep the `earlier` message.
-fn reworded<'a>(records: &Records<'_>, earlier: &'a str, current: &'a str) -> &'a str {
-    if records.state.schema() < SCHEMA_FAIR_STORES { earlier } else { current }
 }
 
 /// Gives a zone its present number of record sets. It has an NS and an SOA record, whether or not they were ever changed.
@@ -177,13 +173,14 @@ pub(super) fn disassociate(records: &Records<'_>, given: &Members) -> Result<Dec
         if !vpc.is_in(zone, "VPCs") {
             let message =
                 format!("No VPC association for {}:{} to hosted zone {}", vpc.id, vpc.region, last(text(zone, "Id")));
-            let message = reworded(records, "The VPC isn't associated with the hosted zone.", &message);
+            let message = reworded(records.state.schema(), "The VPC isn't associated with the hosted zone.", &message);
             return Err(refused(Origin::missing(&vpc.id), "VPCAssociationNotFound", message));
         }
         let others = vpc.others(zone, "VPCs");
         let Some(first) = others.first() else {
             let earlier = "The last VPC of a private hosted zone can't be disassociated.";
-            let message = reworded(records, earlier, "Cannot remove last VPC association for private zone");
+            let message =
+                reworded(records.state.schema(), earlier, "Cannot remove last VPC association for private zone");
             return Err(refused(Aws, "LastVPCAssociation", message));
         };
         zone.insert("VPC".to_owned(), first.clone());

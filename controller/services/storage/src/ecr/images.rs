@@ -10,7 +10,7 @@ use drydock_kit::table::template::{at, seconds, texts};
 use drydock_kit::table::{Answered, Change, Decided, Does, Members, Operation, Records, Row, changes};
 use drydock_kit::{AwsError, Millis, Next, Timer, refused, table};
 use drydock_policy::wildcard::matches_stars;
-use drydock_state::command::{SCHEMA_FAIR_STORES, SCHEMA_KEPT_DATA, SCHEMA_STRICTER};
+use drydock_state::command::{SCHEMA_KEPT_DATA, SCHEMA_STRICTER};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -116,9 +116,8 @@ impl<'a> Repository<'a> {
         image.put(&self.row(&image.manifest.digest))
     }
 
-    /// Stacks and workflows store the refusals of their calls, so entries before schema 8 keep the `earlier` form.
     fn reworded<T>(&self, earlier: T, current: T) -> T {
-        if self.records.state.schema() < SCHEMA_FAIR_STORES { earlier } else { current }
+        drydock_kit::reworded(self.records.state.schema(), earlier, current)
     }
 
     fn place(&self) -> String {
