@@ -41,8 +41,8 @@ EXTRA_VALUES = {
 }
 # Enums whose values AWS writes with a small letter first, whatever its model says: EC2's, of VPC endpoints.
 SMALL_VALUES = (("ec2", "State"),)
-# Enums that are texts, because AWS documents any value: the Tagging API passes on the errors of other services.
-TEXT_ENUMS = {"resourcegroupstaggingapi": "ErrorCode"}
+# The Tagging API passes on errors of other services. Only these are known from real accounts.
+TAGGING_ERRORS = ["ClusterNotFoundException"]
 # Shapes and members that AWS documents (rule 2.3) and that an older botocore lacks.
 EXTRA_SHAPES = {
     "ThresholdType": {"type": "string", "enum": ["COUNT", "BOUNDED_PERCENT", "UNBOUNDED_PERCENT"]},
@@ -212,8 +212,8 @@ class Writer:
         self.service = service
         self.out = folder(package)
         self.shapes = model["shapes"]
-        for name in TEXT_ENUMS.get(package, "").split():
-            self.shapes[name] = {"type": "string"}
+        if package == "resourcegroupstaggingapi":
+            self.shapes["ErrorCode"]["enum"].extend(TAGGING_ERRORS)
         self.operations = model["operations"]
         self.numbers = self.read_numbers()
         self.homes = self.find_homes()

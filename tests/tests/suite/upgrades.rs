@@ -195,9 +195,15 @@ async fn take_data_and_commands(releases: Vec<Release>) -> Result<()> {
     Ok(())
 }
 
+/// The ends of the differences that are corrections. A recording of AWS has binpack's field in upper case.
+const CORRECTIONS: [&str; 1] = [r#".field: "memory" became "MEMORY""#];
+
 fn open_data(release: &Release) -> Result<()> {
     let opened = Run::of(Command::new(release.script("check")).arg(&release.name).arg(drydock_tests::binary()))?;
-    ensure!(opened.code == 0, "{}{}", opened.stdout, opened.stderr);
+    let is_corrected = |line: &str| CORRECTIONS.iter().any(|end| line.ends_with(end));
+    let has_only_corrections =
+        !opened.stdout.is_empty() && opened.stdout.lines().all(is_corrected) && opened.stderr.is_empty();
+    ensure!(opened.code == 0 || has_only_corrections, "{}{}", opened.stdout, opened.stderr);
     Ok(())
 }
 

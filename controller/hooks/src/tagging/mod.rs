@@ -6,12 +6,13 @@ use drydock_kit::Query;
 use drydock_kit::authorization::Permission;
 use drydock_kit::taggable::Change;
 use drydock_model::error::AwsError;
+use drydock_proto::json::WireEnum as _;
 use drydock_requests::Request;
 use drydock_requests::entrance::{self, Audience};
 use drydock_services::ALL;
 use drydock_tagging::changes;
 use drydock_tagging::proto::resourcegroupstaggingapi::{
-    FailureInfo, TagResourcesInput, TagResourcesOutput, UntagResourcesInput, UntagResourcesOutput,
+    ErrorCode, FailureInfo, TagResourcesInput, TagResourcesOutput, UntagResourcesInput, UntagResourcesOutput,
 };
 use prost::Message as _;
 
@@ -58,8 +59,11 @@ async fn change_all(
             Err(ApiError::Aws(refusal)) => refusal,
             Err(error) => return Err(error),
         };
-        let (error_code, error_message) = (Some(refusal.name.as_str().to_owned()), Some(refusal.message));
-        failures.insert(arn.clone(), FailureInfo { status_code: Some(400), error_code, error_message });
+        let error_code = ErrorCode::number(refusal.name.as_str()).or(Some(ErrorCode::InvalidParameterException.into()));
+        failures.insert(
+            arn.clone(),
+            FailureInfo { status_code: Some(400), error_code, error_message: Some(refusal.message) },
+        );
     }
     Ok(failures)
 }
