@@ -4,6 +4,7 @@ be provoked why.
 # Documented by AWS, and never answered here: nothing here could be the cause.
 NEVER = {
     "BlockedException": "no account is ever blocked here",
+    "ClusterContainsCapacityProviderException": "AWS itself answers ClientException for a cluster's own provider, and ignores a group's",
     "PlatformTaskDefinitionIncompatibilityException": "Fargate's old platform is refused by itself, and the newest runs everything",
     "ServerException": "only where no controller leads, or a write's fate isn't known: the suites that kill controllers provoke it",
     "ServiceDeploymentNotFoundException": "AWS itself answers ClientException where there is no such deployment",
@@ -37,8 +38,10 @@ def run(recorder, service, outside, task, own):
     call("PutClusterCapacityProviders", cluster="full", capacityProviders=["mine", "FARGATE"], defaultCapacityProviderStrategy=[])
     left = call("RunTask", cluster="full", taskDefinition="none", capacityProviderStrategy=waiting)["tasks"][0]["taskArn"]
     refused("DeleteCluster", "ClusterContainsTasksException", cluster="full")
+    call("CreateService", cluster="full", serviceName="holder", taskDefinition="none", desiredCount=0, capacityProviderStrategy=waiting)
     refused("PutClusterCapacityProviders", "ResourceInUseException", cluster="full", capacityProviders=[],
             defaultCapacityProviderStrategy=[])
+    call("DeleteService", cluster="full", service="holder", force=True)
     call("StopTask", cluster="full", task=left)
     recorder.until("the task that waits is stopped", lambda: call(
         "DescribeTasks", cluster="full", tasks=[left])["tasks"][0]["lastStatus"] == "STOPPED")
@@ -86,8 +89,6 @@ def run(recorder, service, outside, task, own):
     call("CreateService", serviceName="gone", taskDefinition="web:2", desiredCount=0)
     call("DeleteService", service="gone")
     refused("UpdateService", "ServiceNotActiveException", service="gone", desiredCount=1)
-    refused("DeleteCluster", "ClusterContainsCapacityProviderException", cluster="full")
-    call("PutClusterCapacityProviders", cluster="full", capacityProviders=[], defaultCapacityProviderStrategy=[])
     call("DeleteCluster", cluster="full")
     refused("RunTask", "InvalidParameterException", taskDefinition="web:2", count=11)
 
