@@ -46,6 +46,11 @@ pub const SNAPSHOT_BYTES_MAX: u64 = 64 * 1024 * 1024 * 1024;
 /// The log since the last snapshot comes to at least this part of its size (1 in so many) before bytes alone make the next one due.
 /// A large state would else be written out again and again; the more may come, the more is to be applied again at a start.
 pub const SNAPSHOT_PER_LOG: u64 = 6;
+/// Ticks after a follower has needed a snapshot, in which no snapshot is local or early. A local snapshot is written so quickly that it
+/// would replace each whole snapshot before the follower has asked for that.
+pub const OFFERING_TICKS: u64 = 6_000;
+/// The pace at which a follower is expected to install a snapshot (20 MiB a second). The leader keeps the following log for that long.
+pub const INSTALLED_BYTES_PER_TICK: u64 = 1024 * 1024;
 /// Entries beyond the last snapshot after which log entries are dropped even if a slow transfer still needs them.
 pub const COMPACT_HOLD_ENTRIES_MAX: u64 = 1_000_000;
 /// Reads from disk for far-behind followers that may be asked for at once; more wait for the next heartbeat.

@@ -66,6 +66,19 @@ pub trait StateMachine: Send + 'static {
     /// The state at this moment, cheap (O(1)) to take, to be encoded on another thread.
     fn snapshot(&self) -> Box<dyn SnapshotSource>;
 
+    /// A snapshot for this replica's own starts, which may be [local](SnapshotSource::is_local).
+    fn own_snapshot(&self) -> Box<dyn SnapshotSource> {
+        self.snapshot()
+    }
+
+    /// The next start will begin with this snapshot or a later one. This is also called at each start, after any `restore`.
+    fn snapshot_recorded(&mut self, _snapshot: &crate::SnapshotMeta) {}
+
+    /// Whether an [`Self::own_snapshot`] would free enough disk space to be worthwhile before it is due. It is asked at every tick.
+    fn wants_snapshot(&mut self) -> bool {
+        false
+    }
+
     /// Replaces the whole state by a snapshot's, whose last applied entry is (`index`, `term`).
     ///
     /// # Errors
@@ -88,10 +101,15 @@ pub trait StateMachine: Send + 'static {
 
 /// An immutable version of the state that encodes itself, on another thread than the state machine's.
 pub trait SnapshotSource: Send {
-    /// The next chunk, at most [`crate::config::SNAPSHOT_CHUNK_BYTES`] long, or `None` at the end. The chunks must be the same,
-    /// byte for byte, on every replica with the same state.
+    /// The next chunk, at most [`crate::config::SNAPSHOT_CHUNK_BYTES`] long, or `None` at the end. Unless the snapshot is local, the
+    /// chunks must be the same, byte for byte, on every replica with the same state.
     ///
     /// # Errors
     /// [`Halt`] stops the replica.
     fn next_chunk(&mut self) -> Result<Option<Vec<u8>>, Halt>;
+
+    /// Whether the chunks refer to other files of this replica, and so are useless to a peer.
+    fn is_local(&self) -> bool {
+        false
+    }
 }

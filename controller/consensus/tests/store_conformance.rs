@@ -48,7 +48,7 @@ fn write(store: &mut dyn LogStore, batch: &WriteBatch) {
 }
 
 fn snapshot(index: u64, term: u64) -> SnapshotMeta {
-    SnapshotMeta { index, term, size: 100, digest: 7, membership: members() }
+    SnapshotMeta { index, term, size: 100, digest: 7, membership: members(), is_local: index.is_multiple_of(2) }
 }
 
 /// Index and term of all entries that can be read.
@@ -195,7 +195,7 @@ fn a_leaders_snapshot_replaces_the_log_wherever_it_ended() {
 fn a_replica_that_waits_to_be_added_starts_from_nothing() {
     on_each(|disk| {
         let mut store = disk.open();
-        let nothing = SnapshotMeta { index: 0, term: 0, size: 0, digest: 0, membership: Membership::default() };
+        let nothing = SnapshotMeta { index: 0, term: 0, ..SnapshotMeta::bootstrap(Membership::default()) };
         store.create(&IDENTITY, &nothing).unwrap();
         drop(store);
         let boot = disk.open().load().unwrap().unwrap();

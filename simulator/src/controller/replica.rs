@@ -164,5 +164,8 @@ fn write_out(mut make: MakeSnapshot, in_file: bool) -> Result<SnapshotFile, Stri
         }
         Ok(chunk)
     })?;
-    Ok((SnapshotMeta { index: make.index, term: make.term, size, digest, membership: make.membership }, chunks))
+    Ok((
+        SnapshotMeta { index: make.index, term: make.term, size, digest, membership: make.membership, is_local: false },
+        chunks,
+    ))
 }

@@ -107,6 +107,8 @@ pub struct Core<S: StateMachine> {
     bytes_since_snapshot: u64,
     /// The entry at which the newest snapshot was begun.
     snapshot_begun: u64,
+    /// The tick until which a follower may still need a whole snapshot.
+    offering_until: u64,
     incoming: Option<Incoming>,
     outgoing: BTreeMap<RaftId, Outgoing>,
     removed_at: Option<u64>,
@@ -138,6 +140,7 @@ impl<S: StateMachine> Core<S> {
         if let Some(chunks) = chunks {
             apply::restore(&mut state_machine, &snapshot, chunks)?;
         }
+        state_machine.snapshot_recorded(&snapshot);
         let membership = Arc::new(snapshot.membership.clone());
         let raft_config = raft_config(&config, id, snapshot.index);
         let raw = RawNode::new(&raft_config, LogView::new(boot), &logging::logger())
@@ -182,6 +185,7 @@ impl<S: StateMachine> Core<S> {
             snapshot_asked: false,
             bytes_since_snapshot: 0,
             snapshot_begun: snapshot.index,
+            offering_until: 0,
             incoming: None,
             outgoing: BTreeMap::new(),
             removed_at: None,
@@ -426,7 +430,7 @@ impl<S: StateMachine> Core<S> {
             batch.hard_state.commit = batch.hard_state.commit.max(meta.index);
             batch.snapshot = Some(meta);
             batch.reset = true;
-        } else if let Some(meta) = self.made_snapshot.take() {
+        } else if let Some(meta) = self.made_snapshot.clone() {
             batch.hard_state.commit = batch.hard_state.commit.max(meta.index);
             batch.compact_to = self.compact_to(&meta);
             batch.snapshot = Some(meta);
@@ -476,8 +480,10 @@ impl<S: StateMachine> Core<S> {
                 self.installing = None;
                 view.reset(meta.clone());
             } else {
+                self.made_snapshot = None;
                 view.set_snapshot(meta.clone());
             }
+            self.state_machine.snapshot_recorded(&meta);
             self.effects.retain = Some(meta);
         }
         view.append(batch.entries);

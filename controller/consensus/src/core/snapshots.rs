@@ -4,7 +4,7 @@ use raft::eraftpb::{Message, MessageType};
 use raft::{ProgressState, SnapshotStatus};
 
 use super::{Core, MakeSnapshot};
-use crate::config::{COMPACT_HOLD_ENTRIES_MAX, Config, SNAPSHOT_PER_LOG};
+use crate::config::{COMPACT_HOLD_ENTRIES_MAX, Config, INSTALLED_BYTES_PER_TICK, OFFERING_TICKS, SNAPSHOT_PER_LOG};
 use crate::snapshot::{ServeEnd, SnapshotMeta};
 use crate::state_machine::StateMachine;
 use crate::{Membership, RaftId};
@@ -20,6 +20,7 @@ pub(super) struct Incoming {
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Outgoing {
     index: u64,
+    size: u64,
     deadline: u64,
     served: bool,
 }
@@ -35,13 +36,22 @@ fn is_due(config: &Config, entries: u64, bytes: u64, size: u64) -> bool {
 }
 
 impl<S: StateMachine> Core<S> {
-    /// Begins a snapshot when enough was applied since the last one, or when a follower needs one.
+    /// Begins a snapshot when enough was applied since the last one, when the state machine wants one, or when a follower needs one.
     pub(super) fn snapshot_if_due(&mut self) {
+        let is_offering = self.now < self.offering_until;
+        let wanted = self.state_machine.wants_snapshot() && !is_offering;
         let newest = self.raw.store().snapshot_meta();
         let due = is_due(&self.config, self.applied - self.snapshot_begun, self.bytes_since_snapshot, newest.size);
-        let asked = self.snapshot_asked && (self.applied > newest.index || !newest.has_file());
-        if self.making_snapshot || self.installing.is_some() || !(due || asked) {
+        let is_outdated = self.applied > newest.index || !newest.has_file();
+        let asked = self.snapshot_asked && (is_outdated || newest.is_local);
+        let wanted = wanted && (is_outdated || !newest.is_local);
+        // A snapshot that isn't recorded yet could have the same file name.
+        let is_busy = self.making_snapshot || self.made_snapshot.is_some() || self.installing.is_some();
+        if is_busy || !(due || asked || wanted) {
             return;
+        }
+        if asked {
+            self.prolong_offering();
         }
         self.making_snapshot = true;
         self.snapshot_asked = false;
@@ -51,8 +61,16 @@ impl<S: StateMachine> Core<S> {
             index: self.applied,
             term: self.applied_term,
             membership: Membership::clone(&self.membership),
-            source: self.state_machine.snapshot(),
+            source: if asked || is_offering {
+                self.state_machine.snapshot()
+            } else {
+                self.state_machine.own_snapshot()
+            },
         });
+    }
+
+    fn prolong_offering(&mut self) {
+        self.offering_until = self.now + OFFERING_TICKS;
     }
 
     /// raft asked for a snapshot that there isn't: make one.
@@ -65,11 +83,12 @@ impl<S: StateMachine> Core<S> {
 
     pub(super) fn snapshot_made(&mut self, meta: SnapshotMeta) {
         self.making_snapshot = false;
-        // If it isn't what raft asked for meanwhile, raft asks again.
-        self.snapshot_asked = false;
+        // If it isn't what raft asked for meanwhile, raft asks again. A local one never is, and the next could begin before that.
+        self.snapshot_asked &= meta.is_local;
         // A leader's snapshot may have overtaken it meanwhile.
         let newest = self.raw.store().snapshot_meta();
-        let newer = meta.index > newest.index || (meta.index == newest.index && !newest.has_file());
+        let replaces_equal = !newest.has_file() || meta.is_local != newest.is_local;
+        let newer = meta.index > newest.index || (meta.index == newest.index && replaces_equal);
         if newer && self.installing.is_none() {
             self.made_snapshot = Some(meta);
         }
@@ -133,7 +152,8 @@ impl<S: StateMachine> Core<S> {
         for message in messages.iter().filter(|message| message.get_msg_type() == MessageType::MsgSnapshot) {
             let deadline = self.now + self.config.snapshot_stall_ticks;
             let index = message.get_snapshot().get_metadata().index;
-            self.outgoing.insert(message.to, Outgoing { index, deadline, served: false });
+            let size = self.raw.store().snapshot_meta().size;
+            self.outgoing.insert(message.to, Outgoing { index, size, deadline, served: false });
         }
     }
 
@@ -144,7 +164,8 @@ impl<S: StateMachine> Core<S> {
             ServeEnd::Complete => {
                 // Its answer after installing tells more than we can; give it some time.
                 outgoing.served = true;
-                outgoing.deadline = self.now + self.config.snapshot_stall_ticks;
+                outgoing.deadline =
+                    self.now + self.config.snapshot_stall_ticks + outgoing.size / INSTALLED_BYTES_PER_TICK;
             }
             ServeEnd::Aborted => self.report_outgoing(to, SnapshotStatus::Failure),
         }
@@ -160,6 +181,7 @@ impl<S: StateMachine> Core<S> {
         if self.outgoing.is_empty() {
             return;
         }
+        self.prolong_offering();
         let prs = self.raw.raft.prs();
         self.outgoing.retain(|to, _| prs.get(*to).is_some_and(|progress| progress.state == ProgressState::Snapshot));
         let late: Vec<_> = self

@@ -27,6 +27,9 @@ impl<S: StateMachine> Core<S> {
         self.expire_reads();
         self.expire_transfer();
         self.expire_outgoing();
+        if self.state_machine.wants_snapshot() {
+            self.snapshot_if_due();
+        }
         if self.announced {
             self.promote_learners();
         }

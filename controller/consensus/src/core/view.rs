@@ -250,7 +250,7 @@ impl Storage for LogView {
     fn snapshot(&self, request_index: u64, to: u64) -> raft::Result<Snapshot> {
         // A replica ignores a snapshot that it is no member of, so one that was just added needs a newer one.
         let member = self.snapshot.membership.get(to).is_some();
-        if self.snapshot.has_file() && self.snapshot.index >= request_index && member {
+        if self.snapshot.has_file() && !self.snapshot.is_local && self.snapshot.index >= request_index && member {
             return Ok(self.snapshot.to_raft());
         }
         self.snapshot_wanted.set(true);

@@ -165,10 +165,10 @@ pub struct Effects<O> {
     pub membership: Option<Arc<Membership>>,
     /// Fetch the snapshot's body from this peer.
     pub fetch: Option<(RaftId, SnapshotMeta)>,
-    /// Make a snapshot off-thread.
-    pub make_snapshot: Option<MakeSnapshot>,
     /// The pointer to this snapshot is durable: other files may go, compacted space may be given back.
     pub retain: Option<SnapshotMeta>,
+    /// Make a snapshot off-thread.
+    pub make_snapshot: Option<MakeSnapshot>,
 }
 
 impl<O> Default for Effects<O> {

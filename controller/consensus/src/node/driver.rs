@@ -83,6 +83,10 @@ impl SnapshotSource for WhileRunning {
         }
         self.source.next_chunk()
     }
+
+    fn is_local(&self) -> bool {
+        self.source.is_local()
+    }
 }
 
 /// Everything that the thread owns.
@@ -342,13 +346,14 @@ impl<S: StateMachine, P: Peers> Driver<S, P> {
         if let Some((from, meta)) = effects.fetch {
             self.fetch(from, meta)?;
         }
-        if let Some(make) = effects.make_snapshot {
-            self.make_snapshot(make)?;
-        }
         if let Some(meta) = effects.retain {
             self.shared.set_snapshot(meta.clone());
             self.shared.folder.retain(&meta)?;
             self.store.reclaim()?;
+        }
+        // Only now, because the new snapshot can have the index of the retained one, and would be removed with the older files.
+        if let Some(make) = effects.make_snapshot {
+            self.make_snapshot(make)?;
         }
         Ok(())
     }

@@ -199,7 +199,7 @@ impl<O: Send + 'static> Handle<O> {
     pub fn serve_snapshot(&self, to: RaftId, index: u64, term: u64) -> Result<SnapshotReader, SnapshotError> {
         let newest = self.shared.snapshot.lock().unwrap_or_else(PoisonError::into_inner).clone();
         let meta = newest
-            .filter(|meta| (meta.index, meta.term) == (index, term) && meta.has_file())
+            .filter(|meta| (meta.index, meta.term) == (index, term) && meta.has_file() && !meta.is_local)
             .ok_or(SnapshotError::NotHere { index, term })?;
         let mut reader = self.shared.folder.reader(&meta)?;
         let commands = self.commands.clone();

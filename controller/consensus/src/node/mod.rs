@@ -25,7 +25,7 @@ use crate::state_machine::StateMachine;
 use crate::{Membership, RaftId};
 
 /// Where in the data folder the snapshots are.
-pub(crate) const SNAPSHOTS: &str = "snapshots";
+pub const SNAPSHOTS: &str = "snapshots";
 
 /// How a replica starts.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -98,7 +98,7 @@ impl SnapshotFolder {
         membership: Membership,
         source: &mut dyn SnapshotSource,
     ) -> Result<SnapshotMeta, SnapshotError> {
-        let mut meta = SnapshotMeta { index, term, size: 0, digest: 0, membership };
+        let mut meta = SnapshotMeta { index, term, size: 0, digest: 0, membership, is_local: source.is_local() };
         let temporary = self.path.join(format!("{}.tmp", meta.file_name()));
         let file = File::create(&temporary).map_err(SnapshotError::io("creating", &temporary))?;
         let mut out = FrameWriter {
@@ -199,7 +199,7 @@ fn sync_folder(path: &Path) -> Result<(), SnapshotError> {
 
 /// The index in a finished snapshot's name.
 fn index_of(name: &str) -> Option<u64> {
-    name.strip_prefix("snap-")?.split_once('-')?.1.parse().ok()
+    name.trim_end_matches(super::LOCAL_SUFFIX).strip_prefix("snap-")?.split_once('-')?.1.parse().ok()
 }
 
 pub(super) fn header(meta: &SnapshotMeta, fingerprint: u128) -> Vec<u8> {

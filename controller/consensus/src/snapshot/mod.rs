@@ -1,6 +1,6 @@
 //! Snapshot files: checksummed chunks, written to a temporary name, synced, renamed, the folder synced.
 //!
-//! Touches only the folder that it is given. A file is `snap-<term>-<index>`:
+//! Touches only the folder that it is given. A file is `snap-<term>-<index>`, with `.local` at the end if it is for this replica alone:
 //!
 //! ```text
 //! magic "DRYSNAP1"
@@ -37,6 +37,9 @@ pub(crate) const FRAME_HEAD_BYTES: usize = 9;
 pub(crate) const KIND_HEADER: u8 = 1;
 pub(crate) const KIND_CHUNK: u8 = 2;
 pub(crate) const KIND_FOOTER: u8 = 3;
+/// A local snapshot and a whole one can have the same index, and neither may overwrite the other while the log store points to it.
+const LOCAL_SUFFIX: &str = ".local";
+const LOCAL_MARK: u8 = 1;
 
 /// How much nicer a thread is that writes a snapshot: it gets about a tenth of what another gets that wants the same processor.
 #[cfg(target_os = "linux")]
@@ -64,6 +67,8 @@ pub struct SnapshotMeta {
     pub digest: u32,
     /// The membership as of `index`.
     pub membership: Membership,
+    /// Whether the file refers to other files of this replica. Such a snapshot is never offered to a peer.
+    pub is_local: bool,
 }
 
 /// What is wrong with a snapshot file. The messages name the file.
@@ -109,6 +114,14 @@ pub enum SnapshotError {
         /// What was found.
         reason: String,
     },
+    /// A file to which a local snapshot refers has lost some of its data.
+    #[error("{} is damaged: {reason}. Remove this replica from the cluster and join with a new id and an empty data directory, or restore a backup", path.display())]
+    Damaged {
+        /// The file.
+        path: PathBuf,
+        /// What was found.
+        reason: String,
+    },
     /// A received file is not what was announced; it was deleted and will be fetched again.
     #[error("the received snapshot differs from what was announced: {reason}; it will be fetched again")]
     NotAsAnnounced {
@@ -135,7 +148,7 @@ impl SnapshotError {
     /// Whether a file of this replica's own is gone or damaged: no later start can find it again.
     #[must_use]
     pub fn is_for_good(&self) -> bool {
-        matches!(self, Self::Missing { .. } | Self::Truncated { .. } | Self::Corrupt { .. })
+        matches!(self, Self::Missing { .. } | Self::Truncated { .. } | Self::Corrupt { .. } | Self::Damaged { .. })
     }
 
     pub(crate) fn io(doing: &'static str, path: &Path) -> impl FnOnce(io::Error) -> Self {
@@ -156,6 +169,7 @@ impl SnapshotError {
             Self::Corrupt { path, offset, reason } => {
                 Self::Corrupt { path: path.clone(), offset: *offset, reason: reason.clone() }
             }
+            Self::Damaged { path, reason } => Self::Damaged { path: path.clone(), reason: reason.clone() },
             Self::NotAsAnnounced { reason } => Self::NotAsAnnounced { reason: reason.clone() },
             Self::NotHere { index, term } => Self::NotHere { index: *index, term: *term },
             Self::Encode(halt) => Self::Encode(halt.clone()),
@@ -174,7 +188,7 @@ impl SnapshotMeta {
     /// that a replica that joins gets a snapshot (and with it the first members) and never the bare log.
     #[must_use]
     pub fn bootstrap(membership: Membership) -> Self {
-        Self { index: 1, term: 1, size: 0, digest: 0, membership }
+        Self { index: 1, term: 1, size: 0, digest: 0, membership, is_local: false }
     }
 
     /// Whether there is a file.
@@ -192,7 +206,7 @@ impl SnapshotMeta {
     /// The name of its file.
     #[must_use]
     pub fn file_name(&self) -> String {
-        format!("snap-{}-{}", self.term, self.index)
+        format!("snap-{}-{}{}", self.term, self.index, if self.is_local { LOCAL_SUFFIX } else { "" })
     }
 
     pub(crate) fn encode(&self) -> Vec<u8> {
@@ -202,6 +216,10 @@ impl SnapshotMeta {
         out.extend_from_slice(&self.size.to_le_bytes());
         out.extend_from_slice(&self.digest.to_le_bytes());
         self.membership.encode(&mut out);
+        // Other snapshots keep the encoding that all releases read.
+        if self.is_local {
+            out.push(LOCAL_MARK);
+        }
         out
     }
 
@@ -209,8 +227,11 @@ impl SnapshotMeta {
         let mut reader = Reader(bytes);
         let (index, term, size, digest) = (reader.u64()?, reader.u64()?, reader.u64()?, reader.u32()?);
         let membership = Membership::decode(&mut reader)?;
-        reader.end()?;
-        Ok(Self { index, term, size, digest, membership })
+        let is_local = reader.0 == [LOCAL_MARK];
+        if !is_local {
+            reader.end()?;
+        }
+        Ok(Self { index, term, size, digest, membership, is_local })
     }
 
     /// As raft carries it: metadata, and our own part as the data.

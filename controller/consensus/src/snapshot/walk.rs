@@ -16,6 +16,7 @@ pub struct Walk {
     /// `None` follows the last chunk: a thread that ends without it has not written everything.
     chunks: Receiver<Option<Vec<u8>>>,
     index: u64,
+    is_local: bool,
 }
 
 impl Walk {
@@ -35,7 +36,13 @@ impl Walk {
         if let Err(error) = thread::Builder::new().name("export".to_owned()).spawn(walk) {
             tracing::error!(%error, "the system refuses a thread to encode the state");
         }
-        Self { chunks, index }
+        Self { chunks, index, is_local: false }
+    }
+
+    /// Marks the chunks as [local](SnapshotSource::is_local).
+    #[must_use]
+    pub fn local(self) -> Self {
+        Self { is_local: true, ..self }
     }
 }
 
@@ -43,6 +50,10 @@ impl SnapshotSource for Walk {
     fn next_chunk(&mut self) -> Result<Option<Vec<u8>>, Halt> {
         let ended = |_| Halt { index: self.index, reason: "the thread that encodes the state has ended".to_owned() };
         self.chunks.recv().map_err(ended)
+    }
+
+    fn is_local(&self) -> bool {
+        self.is_local
     }
 }
 

@@ -117,6 +117,14 @@ impl StateMachine for Counter {
         self.published = index;
     }
 
+    fn own_snapshot(&self) -> Box<dyn SnapshotSource> {
+        Box::new(Local(self.snapshot()))
+    }
+
+    fn wants_snapshot(&mut self) -> bool {
+        self.applied % 60 == 1
+    }
+
     fn snapshot(&self) -> Box<dyn SnapshotSource> {
         let mut chunks = vec![[self.digest.to_le_bytes(), self.applied.to_le_bytes()].concat()];
         let all: Vec<_> = self.commands.iter().collect();
@@ -172,5 +180,17 @@ struct Chunks(std::vec::IntoIter<Vec<u8>>);
 impl SnapshotSource for Chunks {
     fn next_chunk(&mut self) -> Result<Option<Vec<u8>>, Halt> {
         Ok(self.0.next())
+    }
+}
+
+struct Local(Box<dyn SnapshotSource>);
+
+impl SnapshotSource for Local {
+    fn next_chunk(&mut self) -> Result<Option<Vec<u8>>, Halt> {
+        self.0.next_chunk()
+    }
+
+    fn is_local(&self) -> bool {
+        true
     }
 }

@@ -292,6 +292,10 @@ fn leadership_is_handed_over_in_a_round_trip() {
 fn a_follower_far_behind_catches_up_by_snapshot_while_writes_go_on() {
     for seed in seeds(20) {
         let mut world = World::new(seed, 3, 0, small(), Faults::none());
+        // The next snapshot is then due when the follower's snapshot is done, and a local one would replace it at once.
+        if seed.is_multiple_of(2) {
+            world.whole_snapshot_ms = 3_500;
+        }
         world.run_until(3_000, "a leader", |world| world.leader().is_some());
         let leader = world.leader().unwrap();
         let away = if leader == 3 { 2 } else { 3 };
@@ -306,7 +310,7 @@ fn a_follower_far_behind_catches_up_by_snapshot_while_writes_go_on() {
         };
         write(&mut world, 1_000);
         world.start(away);
-        write(&mut world, 600);
+        write(&mut world, 2_000);
         let applied = world.replicas[&away].status().unwrap().applied;
         assert!(applied > 900, "seed {seed}: {applied}\n{}", world.describe());
         assert!(world.snapshots_fetched >= 1);

@@ -15,8 +15,8 @@ pub struct Replica {
     id: RaftId,
     first: Option<Membership>,
     pub disk: MemoryDisk,
-    /// Durable snapshot files by (term, index).
-    pub files: BTreeMap<(u64, u64), SnapshotFile>,
+    /// Durable snapshot files by name.
+    pub files: BTreeMap<String, SnapshotFile>,
     pub core: Option<Core<Counter>>,
     store: MemoryStore,
     pub inbox: Vec<Input>,
@@ -76,7 +76,7 @@ impl Replica {
     }
 
     fn chunks(&self, meta: &SnapshotMeta) -> Vec<Vec<u8>> {
-        let (found, chunks) = self.files.get(&(meta.term, meta.index)).expect("the pointed-to file is there");
+        let (found, chunks) = self.files.get(&meta.file_name()).expect("the pointed-to file is there");
         assert!(found.same_file(meta));
         chunks.clone()
     }

@@ -107,6 +107,8 @@ pub struct World {
     pub reads: u64,
     pub changes: Vec<Result<u64, String>>,
     pub snapshots_fetched: u64,
+    /// The least time for writing a snapshot that isn't local.
+    pub whole_snapshot_ms: u64,
     /// A hash over everything that happened.
     pub trace: u64,
 }
@@ -146,6 +148,7 @@ impl World {
             reads: 0,
             changes: Vec::new(),
             snapshots_fetched: 0,
+            whole_snapshot_ms: 5,
             trace: 0,
         };
         for id in 1..=voters + others {
@@ -358,10 +361,11 @@ impl World {
             return;
         }
         let connected = !self.cut.contains(&(from, to)) && self.replicas[&from].core.is_some();
-        let file = self.replicas[&from].files.get(&(meta.term, meta.index)).cloned();
+        assert!(!meta.is_local, "a local snapshot was offered");
+        let file = self.replicas[&from].files.get(&meta.file_name()).cloned();
         let ok = connected && file.as_ref().is_some_and(|(found, _)| found.same_file(meta));
         if let Some(file) = file.filter(|_| ok) {
-            self.replicas.get_mut(&to).unwrap().files.insert((meta.term, meta.index), file);
+            self.replicas.get_mut(&to).unwrap().files.insert(meta.file_name(), file);
             self.snapshots_fetched += 1;
         }
         let end = if ok { ServeEnd::Complete } else { ServeEnd::Aborted };
@@ -429,11 +433,12 @@ impl World {
             let delay = 20 + self.random.below(200);
             self.at(delay, Event::SnapshotFetched { to: id, life, from, meta: Box::new(meta) });
         }
+        if let Some(meta) = effects.retain {
+            let files = &mut self.replicas.get_mut(&id).unwrap().files;
+            files.retain(|name, (other, _)| *name == meta.file_name() || other.index > meta.index);
+        }
         if let Some(make) = effects.make_snapshot {
             self.make_snapshot(id, life, make);
-        }
-        if let Some(meta) = effects.retain {
-            self.replicas.get_mut(&id).unwrap().files.retain(|key, _| *key >= (meta.term, meta.index));
         }
     }
 
@@ -444,9 +449,16 @@ impl World {
         }
         let digest = chunks.iter().flatten().fold(0_u32, |digest, byte| digest.rotate_left(5) ^ u32::from(*byte));
         let size = 1 + chunks.iter().map(Vec::len).sum::<usize>() as u64;
-        let meta = SnapshotMeta { index: make.index, term: make.term, size, digest, membership: make.membership };
-        self.replicas.get_mut(&id).unwrap().files.insert((meta.term, meta.index), (meta.clone(), chunks));
-        let delay = 5 + self.random.below(100);
+        let meta = SnapshotMeta {
+            index: make.index,
+            term: make.term,
+            size,
+            digest,
+            membership: make.membership,
+            is_local: make.source.is_local(),
+        };
+        self.replicas.get_mut(&id).unwrap().files.insert(meta.file_name(), (meta.clone(), chunks));
+        let delay = if meta.is_local { 1 } else { self.whole_snapshot_ms + self.random.below(100) };
         self.at(delay, Event::SnapshotMade(id, life, Box::new(meta)));
     }
 
