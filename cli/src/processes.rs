@@ -219,6 +219,9 @@ pub struct EdgeFlags {
     /// the request is retried.
     #[arg(long)]
     never_resend: bool,
+    /// The number of threads that serve traffic. A single thread needs the least processor time [default: one for each processor].
+    #[arg(long, value_name = "NUMBER")]
+    threads: Option<std::num::NonZeroUsize>,
     /// Exits when stdin is closed, so that the process ends with its supervisor.
     #[arg(long, hide = true)]
     exit_with_parent: bool,
@@ -336,7 +339,7 @@ pub fn edge(flags: EdgeFlags, options: &Options) -> Result<(), Failure> {
     let with_parent = flags.exit_with_parent;
     let config = edge_config(flags, options)?;
     log_to_stderr();
-    let runtime = drydock_edge::runtime().map_err(Failure::system("can't start the runtime"))?;
+    let runtime = drydock_edge::runtime(config.threads).map_err(Failure::system("can't start the runtime"))?;
     let opener = drydock_node_agent::helper::LowPorts::of(&config);
     let ended = runtime.block_on(async { drydock_edge::run_with(config, opener, stopped(with_parent)).await });
     runtime.shutdown_timeout(RUNTIME_END_MAX);
@@ -512,6 +515,7 @@ fn edge_config(flags: EdgeFlags, options: &Options) -> Result<EdgeConfig, Failur
     config.metrics = flags.metrics.or(config.metrics);
     config.access_logs = flags.access_logs.or(config.access_logs);
     config.never_resend |= flags.never_resend;
+    config.threads = flags.threads.or(config.threads);
     config.check().map_err(|error| Failure::Usage(error.to_string()))?;
     Ok(config)
 }

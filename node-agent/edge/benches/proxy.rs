@@ -361,7 +361,7 @@ async fn measure(arguments: &Arguments) -> Result<()> {
 
 fn main() -> Result<()> {
     let given: Vec<String> = std::env::args().collect();
-    let runtime = drydock_edge::runtime()?;
+    let runtime = drydock_edge::runtime(None)?;
     if let [_, kind, controller, folder] = &given[..]
         && kind == EDGE
     {

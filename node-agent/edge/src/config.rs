@@ -1,6 +1,7 @@
 //! What an edge is told at its start, from a file or from flags.
 
 use std::net::{IpAddr, SocketAddr};
+use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::str::FromStr;
 
@@ -28,6 +29,8 @@ pub struct Config {
     pub access_logs: Option<PathBuf>,
     /// As on AWS, a request fails if its target can't be reached or has just closed the connection. Default: the request is retried.
     pub never_resend: bool,
+    /// The threads that serve traffic. Default: one for each processor.
+    pub threads: Option<NonZeroUsize>,
     /// The Docker engine whose network helper opens ports that need root, as `unix:///…`. Default: such listeners get other ports.
     pub docker_host: Option<String>,
     /// For the first start in a closed cluster.
@@ -81,6 +84,7 @@ impl Default for Config {
             metrics: None,
             access_logs: None,
             never_resend: false,
+            threads: None,
             docker_host: None,
             token: None,
         }

@@ -71,14 +71,14 @@ const NEWS_MAX: usize = 64;
 /// For so long a new edge waits for a controller's table before it begins with that of its last run, whose targets may be gone.
 const FIRST_TABLE_MAX: Duration = Duration::from_secs(1);
 
-/// A runtime with a thread for each processor. On one processor, it uses the cheaper scheduler that shares no work between threads.
+/// A runtime with [`Config::threads`]. One thread gets the cheaper scheduler, which shares no work between threads.
 ///
 /// # Errors
 /// The system lacks the resources.
-pub fn runtime() -> std::io::Result<Runtime> {
-    let has_one_processor = std::thread::available_parallelism().is_ok_and(|count| count.get() == 1);
-    let mut builder = if has_one_processor { Builder::new_current_thread() } else { Builder::new_multi_thread() };
-    builder.on_thread_unpark(bursts::note_idle_thread).enable_all().build()
+pub fn runtime(threads: Option<std::num::NonZeroUsize>) -> std::io::Result<Runtime> {
+    let threads = threads.or_else(|| std::thread::available_parallelism().ok()).map_or(1, std::num::NonZeroUsize::get);
+    let mut builder = if threads == 1 { Builder::new_current_thread() } else { Builder::new_multi_thread() };
+    builder.worker_threads(threads).on_thread_unpark(bursts::note_idle_thread).enable_all().build()
 }
 
 /// Runs an edge until `shutdown` completes. Requests that are under way then may end.

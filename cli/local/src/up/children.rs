@@ -340,6 +340,8 @@ impl Children {
             "docker_host": self.exposure.low_ports_engine,
             "never_resend": self.traffic.never_resend,
             "access_logs": self.traffic.access_logs,
+            // Clients and targets share this machine, so further threads would mostly wake each other and compete with them.
+            "threads": 1,
         });
         let program = self.program("edge", EDGE, &config, EDGE_GRACE.min(self.agent_grace));
         match program.and_then(|program| Supervised::start(program, self.notices.clone())) {
