@@ -3,15 +3,13 @@
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 
-use crate::http::{Connection, json_request};
-use crate::wire::closes;
+use crate::http::JsonClient;
 
 /// A client of one table, whose keys are the text `pk` and the number `sk`.
 #[derive(Debug)]
 pub struct Table {
-    address: String,
+    client: JsonClient,
     name: String,
-    connection: Option<Connection>,
 }
 
 /// An item that has only its key.
@@ -24,7 +22,7 @@ impl Table {
     /// A client that connects with its first call.
     #[must_use]
     pub fn at(address: &str, name: &str) -> Self {
-        Self { address: address.to_owned(), name: name.to_owned(), connection: None }
+        Self { client: JsonClient::new(address, "dynamodb", "1.0", "DynamoDB_20120810"), name: name.to_owned() }
     }
 
     /// Creates the table.
@@ -48,14 +46,7 @@ impl Table {
     /// The connection fails.
     pub async fn ask(&mut self, operation: &str, mut request: Value) -> Result<Value> {
         request["TableName"] = json!(self.name);
-        let mut connection = match self.connection.take() {
-            Some(connection) => connection,
-            None => Connection::dial(&self.address).await?,
-        };
-        let target = format!("DynamoDB_20120810.{operation}");
-        let answer = connection.call(&json_request("dynamodb", "1.0", &target, &request.to_string())).await?;
-        self.connection = (!closes(&answer)).then_some(connection);
-        Ok(serde_json::from_slice(&answer.body)?)
+        self.client.ask(operation, &request).await
     }
 
     /// Like [`Self::ask`], for an operation that must succeed.
@@ -66,5 +57,19 @@ impl Table {
         let response = self.ask(operation, request).await?;
         ensure!(response.get("__type").is_none(), "{operation}: {response}");
         Ok(response)
+    }
+
+    /// Gives every item to `take`.
+    ///
+    /// # Errors
+    /// A request has failed, or `take` has.
+    pub async fn scan(&mut self, mut take: impl FnMut(&Value) -> Result<()>) -> Result<()> {
+        let mut request = json!({});
+        loop {
+            let page = self.call("Scan", request).await?;
+            page["Items"].as_array().into_iter().flatten().try_for_each(&mut take)?;
+            let Some(last) = page.get("LastEvaluatedKey") else { return Ok(()) };
+            request = json!({ "ExclusiveStartKey": last });
+        }
     }
 }

@@ -120,3 +120,36 @@ impl Connection {
         Ok(())
     }
 }
+
+/// A client of one of AWS's JSON services. It connects with its first call, and keeps the connection.
+#[derive(Debug)]
+pub struct JsonClient {
+    address: String,
+    service: &'static str,
+    version: &'static str,
+    target_prefix: &'static str,
+    connection: Option<Connection>,
+}
+
+impl JsonClient {
+    /// `version` is that of the JSON protocol.
+    #[must_use]
+    pub fn new(address: &str, service: &'static str, version: &'static str, target_prefix: &'static str) -> Self {
+        Self { address: address.to_owned(), service, version, target_prefix, connection: None }
+    }
+
+    /// The response or the exception of an operation.
+    ///
+    /// # Errors
+    /// The connection fails.
+    pub async fn ask(&mut self, operation: &str, request: &serde_json::Value) -> Result<serde_json::Value> {
+        let mut connection = match self.connection.take() {
+            Some(connection) => connection,
+            None => Connection::dial(&self.address).await?,
+        };
+        let target = format!("{}.{operation}", self.target_prefix);
+        let answer = connection.call(&json_request(self.service, self.version, &target, &request.to_string())).await?;
+        self.connection = (!crate::wire::closes(&answer)).then_some(connection);
+        Ok(serde_json::from_slice(if answer.body.is_empty() { b"{}" } else { &answer.body })?)
+    }
+}

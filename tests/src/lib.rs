@@ -18,6 +18,7 @@ pub mod engines;
 pub mod etcd;
 pub mod http;
 pub mod isolated;
+pub mod kinesis;
 pub mod load;
 pub mod moto;
 pub mod openmetrics;

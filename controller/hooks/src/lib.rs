@@ -68,8 +68,8 @@ impl Hooks for Pure {
 }
 
 impl Services {
-    pub fn new(traces: &traces::config::TraceSettings) -> Self {
-        Self { traces: traces::Traces::new(traces), ..Self::default() }
+    pub fn new(traces: &traces::config::TraceSettings, data_folder: &std::path::Path) -> Self {
+        Self { traces: traces::Traces::new(traces), dynamodb: dynamodb::DynamoDb::new(data_folder), ..Self::default() }
     }
 
     pub fn all(&self) -> [&dyn Hooks; 27] {

@@ -6,12 +6,15 @@
 
 use std::collections::BTreeSet;
 use std::io::Read;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use drydock_access::Trust;
+use drydock_bodies::{BodyFile, own_snapshot, whole_snapshot};
 use drydock_consensus::log_store::identity_of;
+use drydock_consensus::node::SNAPSHOTS;
 use drydock_consensus::offline::{self, Founder};
-use drydock_consensus::snapshot::Walk;
 use drydock_consensus::snapshot::archive::{ArchiveError, Unpacking};
 use drydock_consensus::{
     EntryRef, Fatal, Halt, Identity, Membership, RaftId, Role, SnapshotError, SnapshotSource, StateMachine, StoreError,
@@ -104,7 +107,7 @@ impl Remains {
     /// There is nothing in it, a controller runs on it, or it is damaged.
     pub fn read(folder: &Path) -> Result<Self, RecoveryError> {
         let nothing = || RecoveryError::Nothing { path: folder.to_owned() };
-        let read = offline::read(folder, Replay(empty_state())).map_err(|error| in_use(folder, error))?;
+        let read = Replay::read(folder).map_err(|error| in_use(folder, error))?;
         // A controller that never heard of its cluster has no members.
         let remains = read.filter(|remains| !remains.membership.is_empty()).ok_or_else(nothing)?;
         Ok(Self(remains, folder.to_owned()))
@@ -168,14 +171,14 @@ impl<R: Read> Backup<R> {
         if identity_of(folder).map_err(Fatal::from)?.is_some() {
             return Err(RecoveryError::Taken { path: folder.to_owned() });
         }
-        let blobs = folder.join(blobs::folder::FOLDER);
-        let had_blobs = blobs.exists();
+        let mut new_folders = [blobs::folder::FOLDER, SNAPSHOTS].map(|name| folder.join(name)).to_vec();
+        new_folders.retain(|path| !path.exists());
         let restored = self.unpack(folder, log_store);
         if restored.is_ok() {
             drop(drydock_tls::make_private(folder));
-        } else if !had_blobs {
-            // The folder may not have been made yet.
-            let _ = std::fs::remove_dir_all(blobs);
+        } else {
+            // They may not have been made yet.
+            new_folders.iter().for_each(|path| drop(std::fs::remove_dir_all(path)));
         }
         restored
     }
@@ -185,14 +188,17 @@ impl<R: Read> Backup<R> {
     /// # Errors
     /// It can't be restored, or at least not by this release.
     pub fn verify(mut self) -> Result<(), RecoveryError> {
-        self.state()?;
+        self.read_state(|chunks| State::verify(&drydock_services::ALL, chunks))?;
         blobs::backup::verify(&mut self.chunks)
     }
 
-    fn state(&mut self) -> Result<State, RecoveryError> {
+    fn read_state<T>(
+        &mut self,
+        import: impl FnOnce(&mut dyn Iterator<Item = Vec<u8>>) -> Result<T, ImportError>,
+    ) -> Result<T, RecoveryError> {
         let mut broken = None;
-        let whole = self.chunks.by_ref().map_while(|chunk| chunk.map_err(|error| broken = Some(error)).ok());
-        let imported = State::import(whole).map(|state| state.with_services(&drydock_services::ALL));
+        let imported =
+            import(&mut self.chunks.by_ref().map_while(|chunk| chunk.map_err(|error| broken = Some(error)).ok()));
         if let Some(error) = broken {
             return Err(error.into());
         }
@@ -200,7 +206,13 @@ impl<R: Read> Backup<R> {
     }
 
     fn unpack(mut self, folder: &Path, log_store: LogStoreKind) -> Result<usize, RecoveryError> {
-        let mut state = self.state()?;
+        let snapshots = folder.join(SNAPSHOTS);
+        let unusable =
+            |source| Fatal::from(SnapshotError::Io { doing: "making folder", path: snapshots.clone(), source });
+        std::fs::create_dir_all(&snapshots).map_err(unusable)?;
+        let file = Arc::new(BodyFile::within(folder));
+        let mut state = self.read_state(|chunks| State::import_into(file.clone(), &drydock_services::ALL, chunks))?;
+        file.fault().map_or(Ok(()), |fault| Err(Fatal::from(fault)))?;
         let index = skip_lost_numbers(&mut state, self.header.index)?;
         let fingerprint = from_hex(&self.header.fingerprint);
         let fingerprint = fingerprint.ok_or_else(|| RecoveryError::Content("it names no cluster".to_owned()))?;
@@ -209,7 +221,7 @@ impl<R: Read> Backup<R> {
         let missing = missing_blobs(&state, folder);
         let founder = founder(fingerprint, (index, self.header.term), self.header.controllers)?;
         reset_credentials(&state, folder).map_err(RecoveryError::Credentials)?;
-        let made = offline::found(folder, store_of(log_store), &founder, Replay(state).snapshot().as_mut());
+        let made = offline::found(folder, store_of(log_store), &founder, own_snapshot(&state).as_mut());
         made.map(|()| missing).map_err(|error| in_use(folder, error))
     }
 }
@@ -233,7 +245,7 @@ pub(crate) fn is_unwritten(state: &State) -> bool {
 /// # Errors
 /// The folder is damaged, or the disk failed.
 pub(crate) fn clear_unused(folder: &Path, by: RaftId) -> Result<bool, Fatal> {
-    let Some(remains) = offline::read(folder, Replay(empty_state()))? else { return Ok(true) };
+    let Some(remains) = Replay::read(folder)? else { return Ok(true) };
     let nothing_decided = remains.index <= 1;
     if !is_unwritten(&remains.state_machine.0) || (remains.peers.contains(&by) && !nothing_decided) {
         return Ok(false);
@@ -290,7 +302,16 @@ fn keys(state: &State) -> Vec<String> {
 }
 
 /// The state alone: nobody reads it while the log is applied.
-struct Replay(State);
+struct Replay(State, Arc<BodyFile>);
+
+impl Replay {
+    fn read(folder: &Path) -> Result<Option<offline::Remains<Self>>, Fatal> {
+        let file = Arc::new(BodyFile::within(folder));
+        let read = catch_unwind(AssertUnwindSafe(|| offline::read(folder, Self(empty_state(), Arc::clone(&file)))));
+        // An entry that needs a lost body unwinds.
+        file.fault().map_or_else(|| read.unwrap_or_else(|panic| resume_unwind(panic)), |fault| Err(fault.into()))
+    }
+}
 
 impl StateMachine for Replay {
     type Outcome = ();
@@ -303,8 +324,7 @@ impl StateMachine for Replay {
     fn publish(&mut self, _index: u64, _term: u64) {}
 
     fn snapshot(&self) -> Box<dyn SnapshotSource> {
-        let state = self.0.clone();
-        Box::new(Walk::begin(state.applied_index(), move |take| state.export().all(take)))
+        whole_snapshot(&self.0)
     }
 
     fn restore(
@@ -313,7 +333,7 @@ impl StateMachine for Replay {
         _term: u64,
         chunks: &mut dyn Iterator<Item = Result<Vec<u8>, SnapshotError>>,
     ) -> Result<(), Halt> {
-        self.0 = import(index, chunks)?;
+        self.0 = import(index, chunks, self.1.clone())?;
         Ok(())
     }
 

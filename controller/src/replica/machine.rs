@@ -2,13 +2,17 @@
 //! immutable version, the events, and what the leader's reconcilers should look at.
 
 use std::collections::BTreeSet;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use drydock_consensus::snapshot::Walk;
-use drydock_consensus::{EntryRef, Halt, Membership, RaftId, Role, SnapshotError, SnapshotSource, StateMachine};
+use drydock_bodies::{Bodies, BodyFile, own_snapshot, whole_snapshot};
+use drydock_consensus::{
+    EntryRef, Halt, Membership, RaftId, Role, SnapshotError, SnapshotMeta, SnapshotSource, StateMachine,
+};
 use drydock_controller_hooks::host::invocations::Invocations;
 use drydock_controller_hooks::host::leadership::Leaderships;
 use drydock_controller_hooks::host::view::View;
+use drydock_state::bodies::BodyStore;
 use drydock_state::containment::Batch;
 use drydock_state::{Event, Key, Outcome, State};
 use tokio::sync::Notify;
@@ -65,6 +69,9 @@ impl DirtyFeed {
 pub(crate) struct Machine {
     pub(crate) state: State,
     batch: Batch,
+    bodies: Bodies,
+    /// The last entry that was published. Unlike the state's index, it counts raft's own entries.
+    published_index: u64,
     pub(crate) view: View,
     pub(crate) events: EventRing,
     pub(crate) leaderships: Leaderships,
@@ -88,10 +95,13 @@ impl Machine {
         (leaderships, directory, dirty): (Leaderships, Directory, DirtyFeed),
         metrics: Metrics,
         audit: Arc<Audit>,
+        body_file: Arc<BodyFile>,
     ) -> Self {
         Self {
             state: empty_state(),
             batch: Batch::after(&empty_state()),
+            bodies: Bodies::new(body_file),
+            published_index: 0,
             view,
             events,
             leaderships,
@@ -120,12 +130,15 @@ pub(crate) fn empty_state() -> State {
 pub(crate) fn import(
     index: u64,
     chunks: &mut dyn Iterator<Item = Result<Vec<u8>, SnapshotError>>,
+    store: Arc<dyn BodyStore>,
 ) -> Result<State, Halt> {
     let mut broken = None;
     // A broken file ends the chunks, and is told instead of what the state says about their end.
-    let whole = chunks.map_while(|chunk| chunk.map_err(|error| broken = Some(error.to_string())).ok());
-    let imported = State::import(whole)
-        .map(|state| state.with_services(&drydock_services::ALL))
+    let mut whole = chunks.map_while(|chunk| chunk.map_err(|error| broken = Some(error.to_string())).ok());
+    let imported = catch_unwind(AssertUnwindSafe(|| State::import_into(store, &drydock_services::ALL, &mut whole)));
+    // Indexing reads some bodies. If one is lost, the store has the details.
+    let imported = imported
+        .map_err(|_| Halt { index, reason: "the snapshot's documents can't be read".to_owned() })?
         .map_err(|error| error.to_string());
     let state = match broken {
         Some(reason) => Err(reason),
@@ -156,6 +169,8 @@ impl StateMachine for Machine {
     }
 
     fn publish(&mut self, index: u64, _term: u64) {
+        self.published_index = index;
+        self.bodies.advance(&mut self.state);
         self.batch = Batch::after(&self.state);
         self.view.publish(self.state.clone(), index);
         // After the state: whoever is told of an event finds it in the state.
@@ -167,8 +182,20 @@ impl StateMachine for Machine {
 
     fn snapshot(&self) -> Box<dyn SnapshotSource> {
         self.metrics.raft.snapshots_made.inc();
-        let state = self.state.clone();
-        Box::new(Walk::begin(state.applied_index(), move |take| state.export().all(take)))
+        whole_snapshot(&self.state)
+    }
+
+    fn own_snapshot(&self) -> Box<dyn SnapshotSource> {
+        self.metrics.raft.snapshots_made.inc();
+        own_snapshot(&self.state)
+    }
+
+    fn snapshot_recorded(&mut self, snapshot: &SnapshotMeta) {
+        self.bodies.snapshot_recorded(&self.state, snapshot);
+    }
+
+    fn wants_snapshot(&mut self) -> bool {
+        self.bodies.collect_garbage(&self.state, self.published_index)
     }
 
     fn restore(
@@ -177,7 +204,7 @@ impl StateMachine for Machine {
         _term: u64,
         chunks: &mut dyn Iterator<Item = Result<Vec<u8>, SnapshotError>>,
     ) -> Result<(), Halt> {
-        self.state = import(index, chunks)?;
+        self.state = import(index, chunks, self.bodies.store())?;
         if self.state.lacks_agent_hashes() {
             tracing::warn!(
                 "an earlier release has left the agentHash of a container instance out of its snapshot: this replica isn't \

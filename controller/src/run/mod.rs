@@ -1,13 +1,12 @@
 //! A controller's life: opens its disk, joins its peers, serves, and stops cleanly.
 
 pub(crate) mod error;
+mod listeners;
 
-use std::collections::BTreeMap;
-use std::net::SocketAddr;
-use std::os::fd::{AsFd as _, OwnedFd};
 use std::pin::Pin;
 use std::sync::Arc;
 
+use drydock_bodies::BodyFile;
 use drydock_consensus::log_store::Vigil;
 use drydock_consensus::{
     Fatal, Identity, Membership, Node, NodeOptions, OnSync, RaftId, Start, StoreKind, TransferError,
@@ -21,7 +20,7 @@ use drydock_controller_hooks::host::vault::Vault;
 use drydock_controller_hooks::host::view::View;
 use drydock_model::arn::Scope;
 use drydock_proto::control::AddControllerRequest;
-use tokio::net::{TcpListener, TcpSocket};
+use tokio::net::TcpListener;
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
@@ -34,7 +33,7 @@ use crate::control::edges::Edges;
 use crate::control::execs::Execs;
 use crate::core::Core;
 use crate::leader;
-use crate::limits::{DISK_LOOK, JOIN_RETRY, RUNTIME_BLOCKING_THREADS_MAX, RUNTIME_WORKERS, STOP_GRACE, UNACCEPTED_MAX};
+use crate::limits::{DISK_LOOK, JOIN_RETRY, RUNTIME_BLOCKING_THREADS_MAX, RUNTIME_WORKERS, STOP_GRACE};
 use crate::membership::identity::{self, Seeds};
 use crate::membership::joining::{self, NotTaken};
 use crate::membership::members::{Directory, encode_context};
@@ -42,8 +41,6 @@ use crate::membership::peers::server::PeerService;
 use crate::membership::peers::{Credentials, Dismissed, Links, from_hex, hex};
 use crate::membership::{changes, foreign, founding, recovery};
 use crate::metrics::Metrics;
-use crate::ports::aws::fallback::Fallbacks;
-use crate::ports::aws::gate::Gate;
 use crate::ports::aws::session::tickets::Tickets;
 use crate::ports::aws::shared::SharedPort;
 use crate::ports::server::{serve_clients, serve_peers};
@@ -53,109 +50,8 @@ use crate::replica::machine::{DirtyFeed, Machine, empty_state};
 use crate::requests::forward::Forwarded;
 use crate::requests::propose::Admission;
 use crate::run::error::RunError;
-
-/// The listening sockets, bound.
-#[derive(Debug)]
-pub struct Listeners {
-    api: TcpListener,
-    peer: TcpListener,
-    aws: Option<(TcpListener, Gate, Fallbacks)>,
-}
-
-impl Listeners {
-    /// Binds all as configured; port 0 takes a free one. Needs a runtime of tokio around it.
-    ///
-    /// # Errors
-    /// An address is in use, or isn't this machine's; or the file of keys can't be used.
-    pub fn bind(config: &Config) -> Result<Self, RunError> {
-        Self::open(config, listen)
-    }
-
-    fn open(
-        config: &Config,
-        mut listen: impl FnMut(&'static str, SocketAddr) -> Result<TcpListener, RunError>,
-    ) -> Result<Self, RunError> {
-        let aws = match &config.aws {
-            Some(aws) => {
-                let fallbacks = Fallbacks::of(aws)?;
-                Some((listen("AWS", aws.listen)?, Gate::of(aws)?, fallbacks))
-            }
-            None => None,
-        };
-        Ok(Self { api: listen("API", config.api.listen)?, peer: listen("peer", config.peer.listen)?, aws })
-    }
-
-    fn reserve(&self) -> Reserved {
-        let aws = self.aws.as_ref().map(|(listener, ..)| ("AWS", listener));
-        let all = [("API", &self.api), ("peer", &self.peer)].into_iter().chain(aws);
-        Reserved(all.filter_map(|(port, listener)| Some((port, listener.as_fd().try_clone_to_owned().ok()?))).collect())
-    }
-
-    /// Has the settings name the ports that were taken, so that they can be taken again.
-    fn settle(&self, config: &mut Config) -> std::io::Result<()> {
-        config.api.listen = self.api_address()?;
-        config.peer.listen = self.peer_address()?;
-        if let (Some(aws), Some(address)) = (&mut config.aws, self.aws_address()?) {
-            aws.listen = address;
-        }
-        Ok(())
-    }
-
-    /// Where AWS's clients are listened to, if anywhere.
-    ///
-    /// # Errors
-    /// The system doesn't tell.
-    pub fn aws_address(&self) -> std::io::Result<Option<SocketAddr>> {
-        self.aws.as_ref().map(|(listener, ..)| listener.local_addr()).transpose()
-    }
-
-    /// Where the API is listened to.
-    ///
-    /// # Errors
-    /// The system doesn't tell.
-    pub fn api_address(&self) -> std::io::Result<SocketAddr> {
-        self.api.local_addr()
-    }
-
-    /// Where peers are listened to.
-    ///
-    /// # Errors
-    /// The system doesn't tell.
-    pub fn peer_address(&self) -> std::io::Result<SocketAddr> {
-        self.peer.local_addr()
-    }
-}
-
-/// Duplicates of the listening sockets. They keep the ports while a controller starts over to join: a port that is closed, however
-/// briefly, may be given to another program.
-struct Reserved(BTreeMap<&'static str, OwnedFd>);
-
-impl Reserved {
-    /// Closes the duplicates, so that each port refuses connections as soon as it is no longer served.
-    fn release(&mut self) {
-        self.0.clear();
-    }
-
-    /// A socket that couldn't be duplicated is bound again.
-    fn into_listeners(mut self, config: &Config) -> Result<Listeners, RunError> {
-        Listeners::open(config, |port, address| match self.0.remove(port) {
-            Some(socket) => TcpListener::from_std(std::net::TcpListener::from(socket))
-                .map_err(|source| RunError::Listen { port, address, source }),
-            None => listen(port, address),
-        })
-    }
-}
-
-/// Listens as a `TcpListener` does by itself, but with room for a burst of clients that nobody has accepted yet.
-fn listen(port: &'static str, address: SocketAddr) -> Result<TcpListener, RunError> {
-    let listener = || {
-        let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
-        socket.set_reuseaddr(true)?;
-        socket.bind(address)?;
-        socket.listen(UNACCEPTED_MAX)
-    };
-    listener().map_err(|source| RunError::Listen { port, address, source })
-}
+pub use crate::run::listeners::Listeners;
+use crate::run::listeners::Reserved;
 
 /// A runtime that fits a controller: few threads, so that an idle one is small.
 ///
@@ -356,6 +252,7 @@ struct Running {
     /// Whom it may ask to be let in, and as what.
     announcement: (Vec<String>, AddControllerRequest),
     vigil: Vigil,
+    bodies: Arc<BodyFile>,
     fatal: oneshot::Receiver<Fatal>,
 }
 
@@ -394,14 +291,17 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
     let (leaderships, dirty, audit) = (Leaderships::new(), DirtyFeed::default(), Audit::start(&config.data_dir));
     links.let_speak(!founds);
     let (told, raft) = ((leaderships.clone(), directory.clone(), dirty.clone()), metrics.raft.clone());
-    let machine = Machine::new(view.clone(), events.clone(), told, metrics.clone(), Arc::clone(&audit));
+    let bodies = Arc::new(BodyFile::within(&config.data_dir));
+    let machine =
+        Machine::new(view.clone(), events.clone(), told, metrics.clone(), Arc::clone(&audit), Arc::clone(&bodies));
     let options = node_options(config, identity, start, OnSync::new(move |took| raft.synced(took)))?;
     let ((tell_fatal, fatal), peers, invocations) = (oneshot::channel(), links.clone(), machine.invocations.clone());
     // Reads the whole state from the disk: not on a worker of the runtime.
     let started = tokio::task::spawn_blocking(move || {
         Node::start(options, machine, peers, move |fatal| drop(tell_fatal.send(fatal)))
     });
-    let (node, handle) = started.await.map_err(|error| RunError::Panicked(error.to_string()))??;
+    let started = started.await.map_err(|error| RunError::Panicked(error.to_string()))?;
+    let (node, handle) = bodies.fault().map_or(started, |fault| Err(fault.into()))?;
     let (vigil, forwarded) = (Vigil::begin(&config.data_dir, store)?, Forwarded::default());
     // Before anything is sent: two controllers under one id would vote twice.
     check_name(&directory, node.id(), config)?;
@@ -446,7 +346,7 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
         checks: Opaque::new(Default::default()),
         execs: Opaque::new(Execs::default()),
         activities: Opaque::new(Default::default()),
-        services: Opaque::new(Services::new(&config.traces)),
+        services: Opaque::new(Services::new(&config.traces, &config.data_dir)),
         edges: Opaque::new(Edges::default()),
         tickets: Tickets::default(),
         leader: Opaque::new(arc_swap::ArcSwapOption::empty()),
@@ -454,7 +354,7 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
     forwarded.begin(Arc::clone(&core));
     let doors = joining::doors(config, !directory.now().by_id.is_empty());
     let peer_service = PeerService { links, directory, handle, forwarded, stop: CancellationToken::new() };
-    Ok(Running { core, node, peer_service, founds, announcement: (doors, member), vigil, fatal })
+    Ok(Running { core, node, peer_service, founds, announcement: (doors, member), vigil, bodies, fatal })
 }
 
 fn node_options(config: &Config, identity: Identity, start: Start, on_sync: OnSync) -> Result<NodeOptions, RunError> {
@@ -478,7 +378,7 @@ impl Running {
         mut shutdown: Shutdown<'_>,
         config: &Config,
     ) -> Result<End, RunError> {
-        let Self { core, node, peer_service, founds, announcement, vigil, mut fatal } = self;
+        let Self { core, node, peer_service, founds, announcement, vigil, bodies, mut fatal } = self;
         let (named, path) = (foreign::Named::of(config), &config.data_dir);
         let (stop_leading, stop_api, stop_peers) =
             (CancellationToken::new(), CancellationToken::new(), peer_service.stop.clone());
@@ -507,12 +407,14 @@ impl Running {
                 theirs: hex(stranger.fingerprint),
             }),
             address = foreign::twin(&core, &named) => Err(RunError::Twin { path: path.clone(), address }),
-            lost = disk_lost(vigil) => Err(lost),
+            lost = disk_lost(vigil, &bodies) => Err(lost),
             never = founding::begin(&core, config), if founds => match never {},
             never = Box::pin(own_certificate::keep(&core, config)) => match never {},
             never = core.watch() => match never {},
             never = Box::pin(upkeep::run(&core)) => match never {},
         };
+        // A lost body also ends the thread that has needed it, with a less precise reason.
+        let end = bodies.fault().map_or(end, |fault| Err(Fatal::from(fault).into()));
         announcing.abort();
         if !matches!(end, Ok(End::LeftOut(_))) {
             reserved.release();
@@ -545,10 +447,14 @@ impl Running {
     }
 }
 
-/// Completes once the files of the log are gone. Looks on a thread that may block: the disk may not answer at all.
-async fn disk_lost(mut vigil: Vigil) -> RunError {
+/// Completes once the files of the log are gone, or the file of bodies has failed. Looks on a thread that may block: the disk may not
+/// answer at all.
+async fn disk_lost(mut vigil: Vigil, bodies: &BodyFile) -> RunError {
     loop {
         drydock_controller_hooks::host::rounds::pause(DISK_LOOK).await;
+        if let Some(fault) = bodies.fault() {
+            return Fatal::from(fault).into();
+        }
         let looked = tokio::task::spawn_blocking(move || vigil.look().map(|()| vigil)).await;
         vigil = match looked {
             Ok(Ok(vigil)) => vigil,

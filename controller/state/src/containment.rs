@@ -7,7 +7,7 @@
 //! aren't caught.
 
 use std::any::Any;
-use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
 use drydock_model::error::Origin;
 use drydock_model::error::{AwsError, ExceptionName};
@@ -41,6 +41,15 @@ pub fn internal_failure() -> AwsError {
 /// The payload of its panic.
 pub fn catch<T>(code: impl FnOnce() -> T) -> Result<T, Box<dyn Any + Send>> {
     catch_unwind(AssertUnwindSafe(code))
+        .map_err(|payload| if payload.is::<LocalFault>() { escalate() } else { payload })
+}
+
+/// The payload of [`escalate`].
+struct LocalFault;
+
+/// Unwinds past every [`catch`], for a fault that only this replica has.
+pub(crate) fn escalate() -> ! {
+    resume_unwind(Box::new(LocalFault))
 }
 
 /// The entries that were applied since the state was last published.

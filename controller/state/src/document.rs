@@ -6,6 +6,7 @@ use drydock_model::arn::Scope;
 
 use crate::KindName;
 use crate::apply::{Apply, ClockShift};
+use crate::bodies::{Body, Unmoved};
 use crate::containment::catch;
 use crate::key::DocumentKey;
 use crate::row::DocumentRow;
@@ -22,9 +23,18 @@ pub trait Document: prost::Message + Default {
     const KIND: &'static str;
     /// The secondary keys by which [`State::documents_by`] finds a document. They are derived, so a release may change them.
     const KEYS: Option<Keys<Self>> = None;
+    /// Whether the documents are an application's data, whose [bodies](crate::bodies) may be on the disk. A stored document that had no
+    /// secondary keys isn't read at a start, so a release can't give it any.
+    const IS_BULKY: bool = false;
 
     /// Moves the document's times when the cluster's clock is set.
     fn shift_times(&mut self, _shift: &ClockShift) {}
+
+    /// Whether [`Self::shift_times`] can change any document. If not, none is read.
+    #[must_use]
+    fn is_affected_by(_shift: &ClockShift) -> bool {
+        true
+    }
 }
 
 /// A kind of documents, as a service exports it.
@@ -32,6 +42,7 @@ pub trait Document: prost::Message + Default {
 pub struct DocumentKind {
     /// The [`Document::KIND`].
     pub name: &'static str,
+    pub(crate) is_bulky: bool,
     /// Returns the encoded document with its times moved.
     pub(crate) shifted: fn(&DocumentRow, &ClockShift) -> Option<Vec<u8>>,
     keys: fn(&DocumentRow) -> Vec<String>,
@@ -44,8 +55,9 @@ impl DocumentKind {
     pub const fn of<D: Document>() -> Self {
         Self {
             name: D::KIND,
+            is_bulky: D::IS_BULKY,
             shifted: |row, shift| {
-                let mut document = read::<D>(row)?;
+                let mut document = D::is_affected_by(shift).then(|| read::<D>(row))??;
                 document.shift_times(shift);
                 Some(document.encode_to_vec())
             },
@@ -53,10 +65,29 @@ impl DocumentKind {
             is_decodable: |row| read::<D>(row).is_some(),
         }
     }
+
+    /// Only a document that can be decoded is ever stored on the disk.
+    pub(crate) fn keys_if_decodable(&self, row: &DocumentRow) -> Option<Vec<String>> {
+        (row.body.stored().is_some() || (self.is_decodable)(row)).then(|| (self.keys)(row))
+    }
 }
 
 fn keys_of<D: Document>(row: &DocumentRow) -> Vec<String> {
-    D::KEYS.and_then(|keys| Some(keys(&read(row)?))).unwrap_or_default()
+    let keys = D::KEYS.filter(|_| !row.body.is_stored_without_keys());
+    keys.and_then(|keys| Some(keys(&read(row)?))).unwrap_or_default()
+}
+
+/// The documents of known kinds, each with its kind. A kind is searched once for each run of rows, because a run can have millions.
+pub(crate) fn with_kinds<'a>(
+    documents: &'a Table<DocumentRow>,
+    kinds: &'a [&'a DocumentKind],
+) -> impl Iterator<Item = (&'a Arc<DocumentRow>, &'a DocumentKind)> {
+    let mut current: Option<&DocumentKind> = None;
+    documents.iter().filter_map(move |row| {
+        let is_own = |kind: &&DocumentKind| *kind.name == *row.key.kind;
+        current = current.filter(is_own).or_else(|| kinds.iter().copied().find(is_own));
+        Some((row, current?))
+    })
 }
 
 /// An entry of the index of secondary keys: the document's key with the secondary key in place of the name, and the name.
@@ -118,11 +149,17 @@ impl State {
 
     /// The encoded size of each document of a kind. No document is decoded.
     pub fn document_sizes<D: Document>(&self, scope: &Scope) -> Vec<usize> {
-        self.document_key::<D>(scope, "")
-            .into_iter()
-            .flat_map(|first| self.rows_from(first))
-            .map(|row| row.body.len())
-            .collect()
+        self.names_and_sizes::<D>(scope, "").map(|(_, size)| size).collect()
+    }
+
+    /// The names that start with `prefix`, each with the encoded size of its document. No document is read.
+    pub fn names_and_sizes<'a, D: Document>(
+        &'a self,
+        scope: &Scope,
+        prefix: &str,
+    ) -> impl Iterator<Item = (&'a str, usize)> + use<'a, D> {
+        let rows = self.document_key::<D>(scope, prefix).into_iter().flat_map(|first| self.rows_from(first));
+        rows.map(|row| (&*row.key.name, row.body.size()))
     }
 
     /// The documents that have a secondary key (see [`Document::KEYS`]), each with its name, ordered by name.
@@ -198,22 +235,30 @@ impl State {
     pub(crate) fn index_documents(&mut self, kinds: &[&DocumentKind]) {
         self.index.document_keys.clear();
         self.index.undecodable.clear();
-        for row in self.documents.iter() {
-            let Some(kind) = kinds.iter().find(|kind| *kind.name == *row.key.kind) else { continue };
-            match catch(|| (kind.is_decodable)(row).then(|| (kind.keys)(row))) {
-                Ok(Some(keys)) => self.index.document_keys.extend(keys.into_iter().map(|key| indexed(&row.key, key))),
-                Ok(None) | Err(_) => drop(self.index.undecodable.insert(row.key.clone())),
+        self.index.unmoved = Unmoved::default();
+        for (row, kind) in with_kinds(&self.documents, kinds) {
+            let Ok(Some(keys)) = catch(|| kind.keys_if_decodable(row)) else {
+                self.index.undecodable.insert(row.key.clone());
+                continue;
+            };
+            self.index.document_keys.extend(keys.into_iter().map(|key| indexed(&row.key, key)));
+            if kind.is_bulky {
+                self.index.unmoved.add(row);
             }
         }
     }
 
     /// Replaces or removes a document, and updates its secondary keys.
     pub(crate) fn store_document(&mut self, key: &DocumentKey, body: Option<Vec<u8>>, kind: &DocumentKind) {
-        let new = body.map(|body| Arc::new(DocumentRow { key: key.clone(), body: body.into() }));
+        let new = body.map(|body| Arc::new(DocumentRow { key: key.clone(), body: Body::InMemory(body.into()) }));
         let old = match &new {
             Some(row) => self.documents.put(Arc::clone(row)),
             None => self.documents.remove(key),
         };
+        if kind.is_bulky {
+            old.iter().for_each(|row| self.index.unmoved.remove(row));
+            new.iter().for_each(|row| self.index.unmoved.add(row));
+        }
         let was_indexed = self.index.undecodable.remove(key).is_none();
         for secondary in old.iter().filter(|_| was_indexed).flat_map(|row| (kind.keys)(row)) {
             self.index.document_keys.remove(&indexed(key, secondary));
@@ -237,7 +282,7 @@ impl State {
 
 /// A document that can't be decoded counts as absent, so that it breaks no list and can be replaced. `status` names it.
 pub(crate) fn read<D: Document>(row: &DocumentRow) -> Option<D> {
-    D::decode(&*row.body).ok()
+    D::decode(&*row.body.bytes()).ok()
 }
 
 impl Apply<'_> {

@@ -76,6 +76,7 @@ pub(crate) struct Indices {
     pub(crate) document_keys: OrdSet<(DocumentKey, Arc<str>)>,
     /// The documents of a snapshot that aren't messages of their kind.
     pub(crate) undecodable: OrdSet<DocumentKey>,
+    pub(crate) unmoved: crate::bodies::Unmoved,
     pub(crate) scope_ids: OrdMap<Arc<Scope>, ScopeId>,
     pub(crate) cluster_names: OrdMap<(ScopeId, Arc<str>), ClusterId>,
     /// Clusters whose figures somebody wants to see.

@@ -6,7 +6,8 @@
 //! - `apply` is total: a business error is an [`Outcome`], leaves the state untouched, and is found before the first
 //!   change is made. Only an entry that can't be decoded, or a contradiction in the state, is a [`Halt`].
 //! - Ids come from the entry's seed, numbers from counters in the state, times from the entry.
-//! - Only `apply` and `import` change a state. Whoever reads has a version of its own, which nothing changes.
+//! - Only `apply` and `import` change a state. Whoever reads has a version of its own, which nothing changes. Moving
+//!   [`bodies`] to the disk changes only where they are.
 //! - What is derived (indices, counts, remaining resources) is changed in the same step as what it derives from.
 //! - Nothing disappears by itself: rows are removed by Reap alone.
 //!
@@ -17,7 +18,9 @@ mod addresses;
 mod apply;
 pub mod balancing;
 pub mod billing;
+pub mod bodies;
 mod built_in;
+mod bulk_import;
 mod cache;
 pub mod capacity;
 mod census;
@@ -49,6 +52,7 @@ pub mod plan;
 mod posts;
 pub mod query;
 pub mod quotas;
+mod references;
 pub mod registries;
 pub mod row;
 pub mod security_groups;

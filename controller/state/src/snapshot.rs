@@ -9,14 +9,17 @@ use drydock_proto::state as wire;
 use prost::Message as _;
 use wire::chunk::Chunk as Part;
 
+use crate::bodies::BodyStore;
+use crate::bulk_import::BulkImport;
 use crate::codec::{Bad, Launches, from_names, from_settings, names, settings};
 use crate::command::{SCHEMA_ACCOUNTS, SCHEMA_CALLS, SCHEMA_FAIR_STORES, SCHEMA_KEPT_DATA, SCHEMA_STRICTER};
 use crate::filing::Filing;
 use crate::key::ScopeId;
+use crate::references;
 use crate::row::{Counters, Names};
+use crate::services::Services;
 use crate::table::digest_of;
-use crate::tables::Feed;
-use crate::tables::State;
+use crate::tables::{Feed, State, StoredRows};
 
 /// The newest format of snapshots that this build reads. A snapshot has the first one until an entry was applied that the first
 /// release can't read: so that release takes what it understands, and says why where it doesn't.
@@ -103,9 +106,24 @@ impl State {
 
     /// The state as chunks of about [`CHUNK_BYTES`] each, made one by one as they are asked for.
     pub fn export(&self) -> impl Iterator<Item = Vec<u8>> + '_ {
+        self.framed(self.rows(StoredRows::Read))
+    }
+
+    /// Like [`Self::export`], but with references in place of the bodies that are on the disk. Only [`Self::import_into`] with the same
+    /// store can read it.
+    pub fn export_locally(&self) -> impl Iterator<Item = Vec<u8>> + '_ {
+        let stored = references::chunks(self).map(|chunk| encode(Part::StoredDocuments(chunk)));
+        self.framed(self.rows(StoredRows::Skipped).chain(stored))
+    }
+
+    fn rows(&self, stored: StoredRows) -> impl Iterator<Item = Vec<u8>> + '_ {
+        Chunks { tables: self.feeds(stored).peekable(), chunk: wire::EncodedRows::default() }
+    }
+
+    fn framed<I: Iterator<Item = Vec<u8>>>(&self, rows: I) -> impl Iterator<Item = Vec<u8>> + use<I> {
         let trailer = wire::Trailer { rows: self.row_count(), digest: self.digest() };
         std::iter::once(encode(Part::Header(self.header())))
-            .chain(Chunks { tables: self.feeds().peekable(), chunk: wire::EncodedRows::default() }.flat_map(in_pieces))
+            .chain(rows.flat_map(in_pieces))
             .chain(std::iter::once(encode(Part::Trailer(trailer))))
     }
 
@@ -143,12 +161,36 @@ impl State {
     /// # Errors
     /// [`ImportError`]; then nothing of the chunks may be used.
     pub fn import<C: AsRef<[u8]>>(chunks: impl IntoIterator<Item = C>) -> Result<Self, ImportError> {
-        let mut import = Import::default();
+        Self::read_chunks(&mut chunks.into_iter().map(|chunk| chunk.as_ref().to_vec()), BulkImport::default())
+    }
+
+    /// Like [`Self::import`] and [`Self::with_services`], with the bodies of bulky documents in a store.
+    ///
+    /// # Errors
+    /// As for [`Self::import`]. The store may then have bodies to which nothing refers.
+    pub fn import_into(
+        store: Arc<dyn BodyStore>,
+        services: &'static dyn Services,
+        chunks: &mut dyn Iterator<Item = Vec<u8>>,
+    ) -> Result<Self, ImportError> {
+        Ok(Self::read_chunks(chunks, BulkImport::new(services, Some(store)))?.with_services(services))
+    }
+
+    /// Checks the chunks of [`Self::export`] without keeping their bulky documents.
+    ///
+    /// # Errors
+    /// As for [`Self::import`].
+    pub fn verify(services: &dyn Services, chunks: &mut dyn Iterator<Item = Vec<u8>>) -> Result<(), ImportError> {
+        Self::read_chunks(chunks, BulkImport::new(services, None)).map(drop)
+    }
+
+    fn read_chunks(chunks: &mut dyn Iterator<Item = Vec<u8>>, bulk: BulkImport) -> Result<Self, ImportError> {
+        let mut import = Import { bulk, ..Import::default() };
         let mut pieces = Vec::new();
-        for (at, chunk) in chunks.into_iter().enumerate() {
+        for (at, chunk) in chunks.enumerate() {
             let unreadable = |reason: String| ImportError::Unreadable { chunk: at, reason };
             let decode = |bytes: &[u8]| wire::Chunk::decode(bytes).map_err(|error| unreadable(error.to_string()));
-            let mut chunk = decode(chunk.as_ref())?;
+            let mut chunk = decode(&chunk)?;
             if let Some(Part::LastPiece(piece)) = &chunk.chunk {
                 pieces.extend_from_slice(piece);
                 chunk = decode(&std::mem::take(&mut pieces))?;
@@ -161,6 +203,13 @@ impl State {
                 Part::Piece(piece) => pieces.extend_from_slice(&piece),
                 Part::LastPiece(_) => return Err(unreadable("its pieces contain a piece".to_owned())),
                 Part::Rows(rows) => import.part(at, rows)?,
+                Part::StoredDocuments(stored) => {
+                    import.end_filing()?;
+                    import
+                        .bulk
+                        .take_stored(&mut import.state, stored)
+                        .map_err(|reason| unreadable(reason.to_owned()))?;
+                }
                 Part::Trailer(trailer) => import.trailer = Some(trailer),
             }
         }
@@ -227,6 +276,7 @@ struct Import {
     launches: Launches,
     /// Has the state while there are very many tasks to read.
     filing: Option<Filing>,
+    bulk: BulkImport,
     trailer: Option<wire::Trailer>,
 }
 
@@ -282,14 +332,16 @@ impl Import {
         }
         self.end_filing()?;
         let unreadable = |bad: Bad| ImportError::Unreadable { chunk: at, reason: bad.0 };
-        self.state.file(wire::Rows { tasks, ..rows }, &mut self.launches).map_err(unreadable)
+        let documents = self.bulk.take(&mut self.state, std::mem::take(&mut rows.documents));
+        self.state.file(wire::Rows { tasks, documents, ..rows }, &mut self.launches).map_err(unreadable)
     }
 
     fn finish(mut self) -> Result<State, ImportError> {
         self.end_filing()?;
+        let dropped = self.bulk.finish(&mut self.state);
         self.state.settle_network();
         let trailer = self.trailer.ok_or(ImportError::Incomplete("it doesn't end with its trailer"))?;
-        let (rows, found) = (self.state.row_count(), self.state.digest());
+        let (rows, found) = (self.state.row_count() + dropped.rows, self.state.digest().wrapping_add(dropped.digest));
         // The file's own checksums still reveal damage in a snapshot whose digest is excused.
         let is_excused = || self.state.schema() < SCHEMA_KEPT_DATA && self.state.may_have_lost_agent_hashes();
         if rows != trailer.rows || (found != trailer.digest && !is_excused()) {

@@ -35,8 +35,16 @@ pub(crate) trait Row: EncodedRow + Clone + Debug + PartialEq {
         self.encode_fixed().map_or(0, |fixed| digest_of(Self::TABLE, &fixed))
     }
 
+    /// The digest of a row whose body is on the disk.
+    fn stored_digest(&self) -> Option<u64> {
+        None
+    }
+
     /// Its digest, with that of those parts.
     fn digest(&self, fixed: u64) -> u64 {
+        if let Some(digest) = self.stored_digest() {
+            return digest;
+        }
         let mut live = Vec::with_capacity(ENCODING_BYTES);
         self.encode_live(&mut live);
         digest_of_all(Self::TABLE, [&live, &fixed.to_le_bytes(), &self.digest_of_parts().to_le_bytes()])
@@ -210,10 +218,21 @@ mod rows {
     row!(ScalingRow, ScalingKey, |row| row.key.clone());
     row!(LogGroupRow, LogGroupKey, |row| row.key.clone());
     row!(LogStreamRow, LogStreamKey, |row| row.key.clone());
-    row!(DocumentRow, DocumentKey, |row| row.key.clone());
     row!(SubnetRow, SubnetKey, |row| row.key.clone());
     row!(ParameterRow, ParameterKey, |row| row.key.clone());
     row!(SecretRow, SecretKey, |row| row.key.clone());
     row!(SecretVersionRow, (SecretKey, std::sync::Arc<str>), |row| row.key.clone());
     row!(PastParameterRow, (ParameterKey, u64), |row| (row.0.key.clone(), row.0.version));
+
+    impl Row for DocumentRow {
+        type Key = DocumentKey;
+
+        fn key(&self) -> DocumentKey {
+            self.key.clone()
+        }
+
+        fn stored_digest(&self) -> Option<u64> {
+            self.body.stored().map(|stored| stored.digest)
+        }
+    }
 }

@@ -24,9 +24,16 @@ use crate::table::{Row, Table};
 /// Writes a table's next row, as [`wire::Rows`] with it alone, at the end of a chunk; `false` where there is none.
 pub(crate) type Feed<'a> = Box<dyn FnMut(&mut Vec<u8>) -> bool + 'a>;
 
+/// What an export does with the rows whose bodies are on the disk.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum StoredRows {
+    Read,
+    Skipped,
+}
+
 /// `one` is a message with one empty row of this table.
-fn feed<'a, R: Row>(table: &'a Table<R>, one: &wire::Rows) -> Feed<'a> {
-    let mut rows = table.iter();
+fn feed<'a, R: Row>(table: &'a Table<R>, one: &wire::Rows, stored: StoredRows) -> Feed<'a> {
+    let mut rows = table.iter().filter(move |row| stored == StoredRows::Read || row.stored_digest().is_none());
     // An empty row is its key, and that it has no bytes.
     let mut key = one.encode_to_vec();
     key.pop();
@@ -71,8 +78,8 @@ macro_rules! tables {
             }
 
             /// What writes the rows down, table by table.
-            pub(crate) fn feeds(&self) -> impl Iterator<Item = Feed<'_>> {
-                [$(feed(&self.$table, &wire::Rows { $table: vec![Default::default()], ..wire::Rows::default() })),+]
+            pub(crate) fn feeds(&self, stored: StoredRows) -> impl Iterator<Item = Feed<'_>> {
+                [$(feed(&self.$table, &wire::Rows { $table: vec![Default::default()], ..wire::Rows::default() }, stored)),+]
                     .into_iter()
             }
 

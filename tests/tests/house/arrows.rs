@@ -193,7 +193,18 @@ const TABLE: &[Row] = &[
         others: None,
         never: &["bollard", "clap"],
     },
-    Row { krate: "drydock-controller", ours: &["drydock-controller-hooks"], others: None, never: &["bollard", "clap"] },
+    Row {
+        krate: "drydock-bodies",
+        ours: &["drydock-consensus", "drydock-state"],
+        others: None,
+        never: &["bollard", "clap"],
+    },
+    Row {
+        krate: "drydock-controller",
+        ours: &["drydock-bodies", "drydock-controller-hooks"],
+        others: None,
+        never: &["bollard", "clap"],
+    },
     Row {
         krate: "drydock-node-agent",
         ours: &["drydock-engine", "drydock-edge", "drydock-resolver"],

@@ -22,7 +22,8 @@ fn has_time(set: &FileDescriptorSet, name: &str) -> bool {
     let Some((package, own)) = name.trim_start_matches('.').rsplit_once('.') else { return false };
     let messages = set.file.iter().filter(|file| file.package() == package).flat_map(|file| &file.message_type);
     let mut fields = messages.filter(|message| message.name() == own).flat_map(|message| &message.field);
-    name == ".google.protobuf.Timestamp" || fields.any(|field| has_time(set, field.type_name()))
+    name == ".google.protobuf.Timestamp"
+        || fields.any(|field| field.type_name() != name && has_time(set, field.type_name()))
 }
 
 /// The folder in which the messages of a package are made documents. Several packages have a message of the same name.

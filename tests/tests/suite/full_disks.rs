@@ -16,8 +16,8 @@ use crate::{identities, says, web};
 /// Of the agent's file system.
 const MIB: usize = 32;
 
-/// A file system in memory, until it is dropped.
-pub(crate) struct Mounted(PathBuf);
+/// A file system in memory with its size in MiB, until it is dropped.
+pub(crate) struct Mounted(PathBuf, usize);
 
 impl Mounted {
     pub(crate) fn at(folder: &Path, mib: usize) -> Result<Self> {
@@ -25,15 +25,15 @@ impl Mounted {
         let size = format!("size={mib}m");
         let ran = Command::new("mount").args(["-t", "tmpfs", "-o", &size, "drydock-tests"]).arg(folder).output();
         anyhow::ensure!(ran?.status.success(), "a small file system needs the right to mount one");
-        Ok(Self(folder.to_owned()))
+        Ok(Self(folder.to_owned(), mib))
     }
 
     /// Takes all room that is left.
-    fn fill(&self) -> Result<PathBuf> {
+    pub(crate) fn fill(&self) -> Result<PathBuf> {
         let path = self.0.join("filled");
         let mut file = std::fs::File::create(&path)?;
         let piece = [1_u8; 4_096];
-        let error = (0..=MIB * 256).find_map(|_| file.write_all(&piece).err()).context("it never ends")?;
+        let error = (0..=self.1 * 256).find_map(|_| file.write_all(&piece).err()).context("it never ends")?;
         ensure!(error.kind() == std::io::ErrorKind::StorageFull, "{error}");
         Ok(path)
     }

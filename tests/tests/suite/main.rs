@@ -102,6 +102,7 @@ mod stack_answers;
 mod stack_commands;
 mod stacks;
 mod standstill;
+mod stored_bodies;
 mod stored_data;
 mod stores;
 mod streams;

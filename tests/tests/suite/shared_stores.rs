@@ -155,21 +155,24 @@ async fn a_reader_with_a_checkpoint_from_after_the_backup_gets_every_new_record(
     cluster.finish().await
 }
 
+/// A controller whose upgrade from the fourth release isn't finished. Its stores are small enough for a test to fill them.
+async fn with_small_stores(folder: &Path) -> Result<Cluster> {
+    let mut cluster = start_release("2459d48", 1, folder).await?;
+    create_orders(&cluster).await?;
+    restart(&mut cluster, &drydock_tests::binary()).await?;
+    Ok(cluster)
+}
+
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
-async fn a_busy_stream_loses_its_own_records_and_status_fails_until_the_loss_is_dismissed() -> Result<()> {
-    let cluster = Cluster::start(alone()).await?;
-    let start = create_orders(&cluster).await?;
-    for number in 0..40 {
-        orders(&cluster).call("PutItem", item(number, 300_000)).await?;
-    }
-    call(&cluster, KINESIS, "CreateStream", &json!({ "StreamName": "busy", "ShardCount": 64 }))?;
-    let mut record = json!({ "StreamName": "busy", "Data": "AAAA".repeat(100_000) });
-    for number in 0..870 {
-        record["PartitionKey"] = number.to_string().into();
+#[ignore = "full; needs releases"]
+async fn status_fails_after_a_stream_has_lost_records_until_the_loss_is_dismissed() -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let cluster = with_small_stores(folder.path()).await?;
+    call(&cluster, KINESIS, "CreateStream", &json!({ "StreamName": "busy", "ShardCount": 1 }))?;
+    let record = json!({ "StreamName": "busy", "PartitionKey": "a", "Data": "AAAA".repeat(100_000) });
+    for _ in 0..900 {
         call(&cluster, KINESIS, "PutRecord", &record)?;
     }
-    assert_eq!(changes(&cluster, &start)?[0]["dynamodb"]["Keys"], key("a", 0));
     let status = cluster.command(&["status"])?;
     assert!(status.code == 1 && status.stderr.contains("stream/busy has lost"), "{status:?}");
     crate::says(&cluster, &["check", "dismiss", "records-lost:busy"], &["matches 1 finding"]).await?;
@@ -178,19 +181,79 @@ async fn a_busy_stream_loses_its_own_records_and_status_fails_until_the_loss_is_
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
-async fn a_full_table_leaves_room_for_another_and_status_fails_until_it_is_deleted() -> Result<()> {
-    let cluster = Cluster::start(alone()).await?;
+#[ignore = "full; needs releases"]
+async fn a_table_outgrows_the_limit_of_the_fourth_release_without_a_refusal() -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let cluster = with_small_stores(folder.path()).await?;
     let mut large = Table::create(address(&cluster), "large").await?;
-    for number in 0..670 {
+    for number in 0..680 {
         large.call("PutItem", item(number, 400_000)).await?;
     }
-    ensure!(large.call("PutItem", item(670, 400_000)).await.is_err(), "the table isn't full");
-    Table::create(address(&cluster), "small").await?.call("PutItem", item(0, 400_000)).await?;
-    let status = cluster.command(&["status"])?;
-    assert!(status.code == 1 && status.stderr.contains("The table large"), "{status:?}");
-    large.call("DeleteTable", json!({})).await?;
-    wait::holds("status succeeds", SETTLE_MAX, async || cluster.command(&["status"])?.ok().map(drop)).await?;
+    assert_eq!(large.call("GetItem", json!({ "Key": key("a", 0) })).await?, item(0, 400_000));
+    cluster.command(&["status"])?.ok()?;
+    cluster.finish().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_query_for_a_few_items_of_a_large_table_has_the_results_of_any_other() -> Result<()> {
+    let cluster = Cluster::start(alone()).await?;
+    let mut tables =
+        [Table::create(address(&cluster), "small").await?, Table::create(address(&cluster), "large").await?];
+    for number in 0..12 {
+        tables[1].call("PutItem", item(number, 400_000)).await?;
+    }
+    for table in &mut tables {
+        for (partition, number) in [("b", 10), ("b", 9), ("b", -1), ("bb", 1), ("b\"", 2), ("c", 3)] {
+            let item = json!({ "pk": { "S": partition }, "sk": { "N": number.to_string() }, "next": { "S": "c" } });
+            table.call("PutItem", json!({ "Item": item })).await?;
+        }
+    }
+    let of = |partition: &str| json!({ "KeyConditionExpression": "pk = :p", "ExpressionAttributeValues": { ":p": { "S": partition } } });
+    let mut filtered = of("b");
+    filtered["FilterExpression"] = json!("#next = :other");
+    filtered["ExpressionAttributeNames"] = json!({ "#next": "next" });
+    filtered["ExpressionAttributeValues"][":other"] = json!({ "S": "c" });
+    let mut page = of("b");
+    page["ExclusiveStartKey"] = key("b", 10);
+    page["ScanIndexForward"] = json!(false);
+    page["Limit"] = json!(1);
+    let legacy =
+        json!({ "KeyConditions": { "pk": { "ComparisonOperator": "EQ", "AttributeValueList": [{ "S": "bb" }] } } });
+    for (query, count) in [(of("b"), 3), (of("b\""), 1), (of("none"), 0), (filtered, 3), (page, 1), (legacy, 1)] {
+        let expected = tables[0].call("Query", query.clone()).await?;
+        assert_eq!(expected["Count"], count, "{query}");
+        assert_eq!(tables[1].call("Query", query.clone()).await?, expected, "{query}");
+    }
+    cluster.finish().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn a_query_of_a_large_table_sees_an_item_that_transactions_keep_moving() -> Result<()> {
+    let cluster = Cluster::start(alone()).await?;
+    let mut writer = Table::create(address(&cluster), "large").await?;
+    for number in 0..12 {
+        writer.call("PutItem", item(number, 400_000)).await?;
+    }
+    writer.call("PutItem", json!({ "Item": key("lease", 0) })).await?;
+    let moves = async {
+        for number in 0..1_000 {
+            let delete = json!({ "Delete": { "TableName": "large", "Key": key("lease", number) } });
+            let put = json!({ "Put": { "TableName": "large", "Item": key("lease", number + 1) } });
+            writer.call("TransactWriteItems", json!({ "TransactItems": [delete, put] })).await?;
+        }
+        Ok(())
+    };
+    let reads = async {
+        let mut reader = Table::at(address(&cluster), "large");
+        let query =
+            json!({ "KeyConditionExpression": "pk = :p", "ExpressionAttributeValues": { ":p": { "S": "lease" } } });
+        loop {
+            assert_eq!(reader.call("Query", query.clone()).await?["Count"], 1);
+        }
+    };
+    let ended: Result<()> = tokio::select! { ended = moves => ended, failed = reads => failed };
+    ended?;
     cluster.finish().await
 }
 

@@ -15,6 +15,9 @@ use crate::host::view::Version;
 /// A step ends after this many items, or bytes of their JSON.
 const STEP_ITEMS_MAX: usize = 100;
 const STEP_BYTES_MAX: usize = 256 * 1_024;
+/// A copy is dropped when more of its items are outdated than this, and than it had at first. Its table may have grown too large for
+/// this engine, and a new copy costs little more than catching up.
+const OUTDATED_KEPT: usize = 10_000;
 
 #[derive(Default)]
 pub(super) struct Copies {
@@ -31,6 +34,8 @@ struct TableCopy {
     layout: Layout,
     /// The key from which no item has been loaded yet.
     unread_from: Option<String>,
+    /// The number of items that were loaded before that key.
+    first_items: usize,
     /// The keys of the items that have been written since they were loaded.
     outdated: BTreeSet<String>,
 }
@@ -65,6 +70,9 @@ impl Copies {
                 }
             };
             let items = copy.next_items(state);
+            if !items.is_empty() {
+                database.check_room()?;
+            }
             database.load(alias, &copy.layout, &items)?;
             let is_complete = copy.unread_from.is_none() && copy.outdated.is_empty();
             self.tables.insert(alias.clone(), copy);
@@ -86,7 +94,8 @@ impl Copies {
             let Some((table_id, key)) = store::split_name(&document.name) else { continue };
             let alias = alias(table_id);
             let Some(copy) = self.tables.get_mut(&alias) else { continue };
-            if checked.insert(table_id) && !copy.exists_in(&wanted.state) {
+            let is_abandoned = copy.outdated.len() > OUTDATED_KEPT.max(copy.first_items);
+            if is_abandoned || (checked.insert(table_id) && !copy.exists_in(&wanted.state)) {
                 database.drop_table(&alias, &copy.layout)?;
                 self.tables.remove(&alias);
             } else if wanted.state.document_row(document).is_some() {
@@ -110,6 +119,7 @@ impl TableCopy {
             id: table.table_id.clone(),
             layout: table.layout.clone(),
             unread_from: Some(String::new()),
+            first_items: 0,
             outdated: BTreeSet::new(),
         })
     }
@@ -131,6 +141,7 @@ impl TableCopy {
                     break;
                 }
                 self.outdated.remove(key);
+                self.first_items += 1;
                 items.push(item.json);
             }
         }

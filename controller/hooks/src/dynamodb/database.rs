@@ -1,6 +1,7 @@
-//! A dynoxide database in memory. This is the only file that knows that library.
+//! A dynoxide database that outlives no process. This is the only file that knows that library.
 
 use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
 
 use drydock_kit::Origin::{self, Aws};
 use drydock_kit::{AwsError, ExceptionName, refused};
@@ -19,7 +20,16 @@ pub(super) type Result<T> = dynoxide::Result<T>;
 const PARTITION_KEY_BYTES_MAX: usize = 2_048;
 const SORT_KEY_BYTES_MAX: usize = 1_024;
 
-pub(super) struct Database(Storage);
+/// A copy is never read after a crash, so nothing is synced. The cache has 8 MiB.
+const FILE_SETUP: &str = "PRAGMA journal_mode = MEMORY; PRAGMA synchronous = OFF; PRAGMA locking_mode = EXCLUSIVE; PRAGMA cache_size = -8192";
+/// Copies leave this much of the disk free, because the log needs it more.
+const FREE_BYTES_MIN: u64 = 256 * 1_024 * 1_024;
+
+pub(super) struct Database {
+    storage: Storage,
+    /// The folder of a database on the disk.
+    folder: Option<PathBuf>,
+}
 
 /// An item that a request has written or deleted. The key and the item are JSON.
 pub(super) struct Effect {
@@ -110,13 +120,42 @@ fn render_indexes(indexes: &[Index]) -> Result<Option<String>> {
 }
 
 impl Database {
-    pub(super) fn new() -> Result<Self> {
-        Storage::memory().map(Self)
+    pub(super) fn in_memory() -> Result<Self> {
+        Ok(Self { storage: Storage::memory()?, folder: None })
+    }
+
+    /// The file loses its name at once, so its space is freed however the process ends.
+    pub(super) fn in_file(path: &Path) -> Result<Self> {
+        let unusable = |error: std::io::Error| fault(&format!("the data folder can't hold a table's copy: {error}"));
+        // SQLite ignores what a crash has left beside an empty file.
+        std::fs::File::create(path).map_err(unusable)?;
+        let storage = Storage::new(path.to_str().ok_or_else(|| fault("the data folder's path isn't UTF-8"))?)?;
+        storage.conn().execute_batch(FILE_SETUP)?;
+        std::fs::remove_file(path).map_err(unusable)?;
+        Ok(Self { storage, folder: path.parent().map(Path::to_owned) })
+    }
+
+    pub(super) fn bytes(&self) -> Result<u64> {
+        let mut size = self
+            .storage
+            .conn()
+            .prepare_cached("SELECT page_count * page_size FROM pragma_page_count, pragma_page_size")?;
+        Ok(size.query_row([], |row| row.get(0))?)
+    }
+
+    /// Fails if a database on the disk must not grow.
+    pub(super) fn check_room(&self) -> Result<()> {
+        let Some(folder) = &self.folder else { return Ok(()) };
+        let disk = rustix::fs::statvfs(folder).map_err(|error| fault(&error.to_string()))?;
+        if disk.f_bavail.saturating_mul(disk.f_frsize) < FREE_BYTES_MIN {
+            return Err(fault("this request needs a copy of the table, and the controller's disk has no room for it"));
+        }
+        Ok(())
     }
 
     /// The library's own CreateTable would refuse tables that earlier releases have accepted.
     pub(super) fn create_table(&self, table: &str, layout: &Layout) -> Result<()> {
-        self.0.insert_table_metadata(&CreateTableMetadata {
+        self.storage.insert_table_metadata(&CreateTableMetadata {
             table_name: table,
             key_schema: &render(&layout.key_schema)?,
             attribute_definitions: &render(&layout.attribute_definitions)?,
@@ -124,35 +163,38 @@ impl Database {
             lsi_definitions: render_indexes(&layout.local_secondary_indexes)?.as_deref(),
             ..CreateTableMetadata::default()
         })?;
-        self.0.create_data_table(table)?;
+        self.storage.create_data_table(table)?;
         for index in &layout.global_secondary_indexes {
-            self.0.create_gsi_table(table, &index.index_name)?;
+            self.storage.create_gsi_table(table, &index.index_name)?;
         }
         for index in &layout.local_secondary_indexes {
-            self.0.create_lsi_table(table, &index.index_name)?;
+            self.storage.create_lsi_table(table, &index.index_name)?;
         }
         // The library's stream tells which items a request has changed.
-        self.0.enable_stream(table, "NEW_IMAGE", table)
+        self.storage.enable_stream(table, "NEW_IMAGE", table)
     }
 
     /// Without this index, each page of a scan would sort the whole table.
     pub(super) fn prepare_for_scans(&self, table: &str) -> Result<()> {
-        Ok(self.0.conn().execute_batch(&format!("CREATE INDEX {table}_scans ON {table} (hash_prefix, pk, sk)"))?)
+        Ok(self
+            .storage
+            .conn()
+            .execute_batch(&format!("CREATE INDEX {table}_scans ON {table} (hash_prefix, pk, sk)"))?)
     }
 
     pub(super) fn drop_table(&self, table: &str, layout: &Layout) -> Result<()> {
         for index in &layout.global_secondary_indexes {
-            self.0.drop_gsi_table(table, &index.index_name)?;
+            self.storage.drop_gsi_table(table, &index.index_name)?;
         }
         for index in &layout.local_secondary_indexes {
-            self.0.drop_lsi_table(table, &index.index_name)?;
+            self.storage.drop_lsi_table(table, &index.index_name)?;
         }
-        self.0.drop_data_table(table)?;
-        self.0.delete_table_metadata(table).map(drop)
+        self.storage.drop_data_table(table)?;
+        self.storage.delete_table_metadata(table).map(drop)
     }
 
     fn import(&self, table: &str, items: Vec<Item>) -> Result<()> {
-        finish(actions::import_items::execute(&self.0, table, items, &ImportOptions::default())).map(drop)
+        finish(actions::import_items::execute(&self.storage, table, items, &ImportOptions::default())).map(drop)
     }
 
     /// Adds or replaces stored items, which are JSON.
@@ -174,9 +216,9 @@ impl Database {
         let attributes = render(&layout.attribute_definitions)?;
         let mut indexes = layout.global_secondary_indexes.clone();
         indexes.retain(|index| fits(layout, index, &item));
-        self.0.update_table_metadata(table, &attributes, render_indexes(&indexes)?.as_deref())?;
+        self.storage.update_table_metadata(table, &attributes, render_indexes(&indexes)?.as_deref())?;
         let imported = self.import(table, vec![item.clone()]);
-        self.0.update_table_metadata(
+        self.storage.update_table_metadata(
             table,
             &attributes,
             render_indexes(&layout.global_secondary_indexes)?.as_deref(),
@@ -186,7 +228,14 @@ impl Database {
             && let Some(hash) = key_value(layout, &item, "HASH").map(compute_hash_prefix)
         {
             let [partition, sort] = row_key(layout, &item);
-            self.0.put_item_with_hash(table, &partition, &sort, json, dynoxide::types::item_size(&item), &hash)?;
+            self.storage.put_item_with_hash(
+                table,
+                &partition,
+                &sort,
+                json,
+                dynoxide::types::item_size(&item),
+                &hash,
+            )?;
         }
         Ok(())
     }
@@ -197,19 +246,20 @@ impl Database {
         let Ok(item) = parse::<Item>(json) else { return Ok(()) };
         let [partition, sort] = row_key(layout, &item);
         for index in &layout.global_secondary_indexes {
-            self.0.delete_gsi_item(table, &index.index_name, &partition, &sort)?;
+            self.storage.delete_gsi_item(table, &index.index_name, &partition, &sort)?;
         }
         for index in &layout.local_secondary_indexes {
-            self.0.delete_lsi_item(table, &index.index_name, &partition, &sort)?;
+            self.storage.delete_lsi_item(table, &index.index_name, &partition, &sort)?;
         }
-        let mut deletion = self.0.conn().prepare_cached(&format!("DELETE FROM {table} WHERE pk = ?1 AND sk = ?2"))?;
+        let mut deletion =
+            self.storage.conn().prepare_cached(&format!("DELETE FROM {table} WHERE pk = ?1 AND sk = ?2"))?;
         deletion.execute([&partition, &sort])?;
         Ok(())
     }
 
     /// The changes since the last call, in their order.
     pub(super) fn take_effects(&self) -> Result<Vec<Effect>> {
-        let connection = self.0.conn();
+        let connection = self.storage.conn();
         let mut selection =
             connection.prepare_cached("SELECT table_name, keys_json, new_image FROM _stream_records ORDER BY id")?;
         let rows =
@@ -241,7 +291,9 @@ impl Database {
         let names_attributes = request.projection_expression.is_some() || request.attributes_to_get.is_some();
         let index = request.index_name.clone().filter(|_| names_attributes);
         let table = request.table_name.clone();
-        self.with_whole_items(&table, index.as_deref(), || render(&finish(actions::query::execute(&self.0, request))?))
+        self.with_whole_items(&table, index.as_deref(), || {
+            render(&finish(actions::query::execute(&self.storage, request))?)
+        })
     }
 
     fn scan(&self, request: actions::scan::ScanRequest) -> Result<String> {
@@ -249,7 +301,9 @@ impl Database {
         let selects_all = request.select.as_deref() == Some("ALL_ATTRIBUTES");
         let index = request.index_name.clone().filter(|_| names_attributes || selects_all);
         let table = request.table_name.clone();
-        self.with_whole_items(&table, index.as_deref(), || render(&finish(actions::scan::execute(&self.0, request))?))
+        self.with_whole_items(&table, index.as_deref(), || {
+            render(&finish(actions::scan::execute(&self.storage, request))?)
+        })
     }
 
     /// Only in this operation does the library add the key to a projection. Its GetItem therefore projects those items again.
@@ -264,10 +318,10 @@ impl Database {
             })
         };
         let reads: Vec<_> = request.transact_items.iter().map(|item| as_single_read(&item.get)).collect();
-        let mut response = finish(actions::transact_get_items::execute(&self.0, request))?;
+        let mut response = finish(actions::transact_get_items::execute(&self.storage, request))?;
         for (found, read) in response.responses.iter_mut().zip(reads) {
             if let Some(read) = read.filter(|_| found.item.is_some()) {
-                found.item = finish(actions::get_item::execute(&self.0, read))?.item;
+                found.item = finish(actions::get_item::execute(&self.storage, read))?.item;
             }
         }
         render(&response)
@@ -289,14 +343,14 @@ impl Database {
                 }
             }
         }
-        let mut response = finish(actions::transact_write_items::execute(&self.0, request))?;
+        let mut response = finish(actions::transact_write_items::execute(&self.storage, request))?;
         response.item_collection_metrics = (!collections.is_empty()).then(|| collections.into_iter().collect());
         render(&response)
     }
 
-    /// Only a table with a local index has item collections. The size is in whole gigabytes, and all tables together hold less than one.
+    /// Only a table with a local index has item collections. Their size isn't measured, and is given as less than a gigabyte.
     fn collection_of(&self, table: &str, item: &Item) -> Result<Option<ItemCollectionMetrics>> {
-        let metadata = self.0.get_table_metadata(table)?.filter(|metadata| metadata.lsi_definitions.is_some());
+        let metadata = self.storage.get_table_metadata(table)?.filter(|metadata| metadata.lsi_definitions.is_some());
         let Some(metadata) = metadata else { return Ok(None) };
         let key_schema: Vec<KeyElement> = parse(&metadata.key_schema)?;
         let names =
@@ -307,7 +361,7 @@ impl Database {
     }
 
     fn is_partial_local_index(&self, table: &str, name: &str) -> Result<bool> {
-        let definitions = self.0.get_table_metadata(table)?.and_then(|metadata| metadata.lsi_definitions);
+        let definitions = self.storage.get_table_metadata(table)?.and_then(|metadata| metadata.lsi_definitions);
         let Some(definitions) = definitions else { return Ok(false) };
         let indexes: Vec<Index> = parse(&definitions)?;
         let index = indexes.iter().find(|index| index.index_name == name);
@@ -328,18 +382,18 @@ impl Database {
             return read();
         }
         let view = format!("{table}::lsi::{index}").replace('"', "\"\"");
-        self.0.conn().execute_batch(&format!(
+        self.storage.conn().execute_batch(&format!(
             "CREATE TEMP VIEW \"{view}\" (pk, sk, base_pk, base_sk, item_json) AS \
              SELECT entry.pk, entry.sk, entry.base_pk, entry.base_sk, item.item_json FROM main.\"{view}\" AS entry \
              CROSS JOIN {table} AS item ON item.pk = entry.base_pk AND item.sk = entry.base_sk"
         ))?;
         let response = read();
-        self.0.conn().execute_batch(&format!("DROP VIEW temp.\"{view}\""))?;
+        self.storage.conn().execute_batch(&format!("DROP VIEW temp.\"{view}\""))?;
         response
     }
 
     fn dispatch(&self, operation: &str, body: &str) -> Result<String> {
-        let storage = &self.0;
+        let storage = &self.storage;
         match operation {
             "PutItem" => render(&finish(actions::put_item::execute(storage, parse(body)?))?),
             "GetItem" => render(&finish(actions::get_item::execute(storage, parse(body)?))?),
@@ -377,7 +431,7 @@ mod tests {
             json!({ "KeySchema": key("id"), "AttributeDefinitions": attributes, "LocalSecondaryIndexes": [index] });
         let layout: Layout = serde_json::from_value(table).unwrap();
         let item = json!({ "shop": { "S": "a" }, "id": { "S": "b" }, "due": { "S": "c" }, "price": { "N": "5" } });
-        let database = Database::new().unwrap();
+        let database = Database::in_memory().unwrap();
         database.create_table("orders", &layout).unwrap();
         database.load("orders", &layout, &[item.to_string()]).unwrap();
         (database, item)

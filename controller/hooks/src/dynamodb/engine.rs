@@ -5,6 +5,7 @@
 //! keeps [`Copies`].
 
 use std::collections::BTreeMap;
+use std::path::Path;
 use std::sync::Arc;
 
 use drydock_kit::{AwsError, State};
@@ -19,6 +20,8 @@ use crate::host::view::Version;
 
 /// The tables that an engine keeps. Beyond this number it starts anew, which also drops deleted tables.
 const TABLES_MAX: usize = 512;
+/// The bytes of copies that are kept in memory. Beyond that, they are made again on the disk.
+const MEMORY_BYTES_MAX: u64 = 64 * 1_024 * 1_024;
 
 pub(super) struct Engine {
     database: Database,
@@ -40,8 +43,18 @@ pub(super) struct Write {
 }
 
 impl Engine {
-    pub(super) fn new() -> Result<Self> {
-        Ok(Self { database: Database::new()?, layouts: BTreeMap::new(), copies: Copies::default() })
+    /// Without a file, the database is in memory.
+    pub(super) fn new(file: Option<&Path>) -> Result<Self> {
+        let database = file.map_or_else(Database::in_memory, Database::in_file)?;
+        Ok(Self { database, layouts: BTreeMap::new(), copies: Copies::default() })
+    }
+
+    pub(super) fn has_too_many_tables(&self) -> bool {
+        self.layouts.len() + self.copies.count() > TABLES_MAX
+    }
+
+    pub(super) fn outgrows_memory(&self) -> Result<bool> {
+        Ok(self.database.bytes()? > MEMORY_BYTES_MAX)
     }
 
     /// Does a bounded part of the work that must precede a request, and returns whether the request can be evaluated now.
@@ -52,9 +65,6 @@ impl Engine {
     /// After an error, the engine must not be used again. A refused request is no such error.
     pub(super) fn evaluate(&mut self, plan: &Plan, version: &Arc<Version>) -> Result<Evaluation> {
         let state = &version.state;
-        if self.layouts.len() + self.copies.count() > TABLES_MAX {
-            *self = Self::new()?;
-        }
         if plan.is_keyed {
             plan.tables.iter().try_for_each(|(alias, target)| self.define(alias, &target.definition.layout))?;
         } else {

@@ -6,11 +6,13 @@ mod copies;
 mod database;
 mod engine;
 mod locks;
+mod partitions;
 mod plan;
 mod upgrade;
 mod worker;
 mod writes;
 
+use std::path::Path;
 use std::sync::Arc;
 
 use drydock_kit::proto::recorded;
@@ -23,7 +25,7 @@ use plan::Plan;
 use prost::Message as _;
 use serde::de::IgnoredAny;
 use serde_json::Value;
-use worker::Worker;
+use worker::{Home, Worker};
 
 use crate::host::answers::{Answer, unexpected};
 use crate::host::caller::Caller;
@@ -43,7 +45,9 @@ const INLINE_BYTES_MAX: usize = 64 * 1_024;
 pub(super) struct DynamoDb {
     /// For requests that name their keys, which must not wait while a table is copied or scanned.
     by_key: Worker,
-    by_table: Worker,
+    by_small_table: Worker,
+    /// Copying or scanning a large table takes seconds, for which small tables must not wait either.
+    by_large_table: Worker,
     locks: locks::Locks,
 }
 
@@ -71,9 +75,8 @@ async fn compute<T: Send + 'static>(bytes: usize, work: impl FnOnce() -> T + Sen
 
 async fn plan_in(version: Arc<Version>, request: Request, scope: Scope) -> Result<Plan, ApiError> {
     let bytes = request.encoded_len();
-    let work = move || -> Result<Plan, ApiError> {
-        Ok(Plan::new(&version.state, &scope, request.name().1, fields(&request)?)?)
-    };
+    let work =
+        move || -> Result<Plan, ApiError> { Ok(Plan::new(&version, &scope, request.name().1, fields(&request)?)?) };
     compute(bytes, work).await?
 }
 
@@ -103,8 +106,21 @@ async fn plan(host: &dyn Host, request: &Request, caller: &Caller) -> Result<Arc
 }
 
 impl DynamoDb {
+    pub(super) fn new(data_folder: &Path) -> Self {
+        Self {
+            by_small_table: Worker::at(Home::MemoryThenFile(data_folder.join("small-tables.tmp"))),
+            by_large_table: Worker::at(Home::File(data_folder.join("large-tables.tmp"))),
+            ..Self::default()
+        }
+    }
+
     async fn evaluate(&self, plan: Arc<Plan>, version: Arc<Version>) -> Result<Evaluation, ApiError> {
-        let worker = if plan.is_keyed { &self.by_key } else { &self.by_table };
+        let worker = match *plan {
+            Plan { is_keyed: true, .. } => &self.by_key,
+            Plan { has_large_table: true, .. } => &self.by_large_table,
+            _ => &self.by_small_table,
+        };
+        let version = plan.listed_in.clone().unwrap_or(version);
         worker.evaluate(plan, version).await
     }
 

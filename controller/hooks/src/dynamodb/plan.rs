@@ -3,20 +3,24 @@
 //! The engine knows each table by an alias. It has no regions and no ARNs, and SQLite ignores the case of names and reserves some.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use drydock_kit::Origin::{Aws, Gap};
 use drydock_kit::{AwsError, Scope, State, hex, refused};
 use drydock_storage::dynamodb::commit::{Commit, TableCommit};
 use drydock_storage::dynamodb::definition::{Definition, Index, Layout};
-use drydock_storage::dynamodb::{access, store};
+use drydock_storage::dynamodb::{access, adoption, store};
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
-use super::checks;
 use super::locks::Mode;
+use super::{checks, partitions};
+use crate::host::view::Version;
 
 /// The keys and tables that are looked up for a request. AWS allows 100, and the engine refuses more in AWS's words.
 const LOOKUPS_MAX: usize = 1_000;
+/// The copy of a table with more bytes is kept on the disk.
+const SMALL_TABLE_BYTES_MAX: u64 = 4 * 1_024 * 1_024;
 
 pub(super) struct Plan {
     pub(super) operation: String,
@@ -27,8 +31,11 @@ pub(super) struct Plan {
     pub(super) tables: BTreeMap<String, Target>,
     /// The alias for each name or ARN in the request.
     aliases: BTreeMap<String, String>,
-    /// The request names the keys of all items that it uses.
+    /// The targets have the keys of all items that the request uses.
     pub(super) is_keyed: bool,
+    /// The version in which a query's keys were listed. In a later version, it would miss new items but see deletions.
+    pub(super) listed_in: Option<Arc<Version>>,
+    pub(super) has_large_table: bool,
     pub(super) lacks_table: bool,
     /// A transaction's token, and the digest of its parts.
     pub(super) token: Option<(String, String)>,
@@ -58,7 +65,13 @@ fn alias_of_missing(reference: &str) -> String {
 }
 
 impl Plan {
-    pub(super) fn new(state: &State, scope: &Scope, operation: &str, mut request: Value) -> Result<Self, AwsError> {
+    pub(super) fn new(
+        version: &Arc<Version>,
+        scope: &Scope,
+        operation: &str,
+        mut request: Value,
+    ) -> Result<Self, AwsError> {
+        let state: &State = &version.state;
         let accesses = access::of(operation, &request);
         if accesses.iter().map(|access| 1 + access.keys.as_ref().map_or(0, Vec::len)).sum::<usize>() > LOOKUPS_MAX {
             return Err(refused(
@@ -75,6 +88,8 @@ impl Plan {
             tables: BTreeMap::new(),
             aliases: BTreeMap::new(),
             is_keyed: accesses.iter().all(|access| access.keys.is_some()),
+            listed_in: None,
+            has_large_table: false,
             lacks_table: false,
             token: token_of(&request).filter(|_| !accesses.iter().all(access::Access::is_select)),
         };
@@ -85,6 +100,16 @@ impl Plan {
                 let keys = access.keys.into_iter().flatten();
                 target.keys.extend(keys.filter_map(|key| target.definition.layout.key_of(key)));
             }
+        }
+        if operation == "Query"
+            && plan.has_large_table
+            && let Some(target) = plan.tables.values_mut().next()
+            && !adoption::is_needed(state, scope, &target.definition)
+            && let Some(keys) = partitions::keys_for_query(state, scope, &target.definition, &request)
+        {
+            target.keys = keys;
+            plan.is_keyed = true;
+            plan.listed_in = Some(Arc::clone(version));
         }
         if request.get("RequestItems").is_some() && !plan.lacks_table && plan.tables.len() < plan.aliases.len() {
             return Err(refused(
@@ -108,6 +133,8 @@ impl Plan {
                 return None;
             };
             let name_conflicts = drop_unusable_indexes(&mut definition.layout);
+            self.has_large_table |=
+                store::table_bytes(state, &self.scope, &definition.table_id) > SMALL_TABLE_BYTES_MAX;
             let alias = alias(&definition.table_id);
             self.aliases.insert(reference.to_owned(), alias.clone());
             self.tables.entry(alias).or_insert(Target { definition, keys: BTreeSet::new(), name_conflicts });

@@ -1,7 +1,8 @@
-//! The thread of an [`Engine`]. It starts with the first request, and gives its memory back when it is idle.
+//! The thread of an [`Engine`]. It starts with the first request, and gives its memory and its disk space back when it is idle.
 
 use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::{Path, PathBuf};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -28,10 +29,36 @@ struct Job {
     reply: oneshot::Sender<Result<Evaluation, AwsError>>,
 }
 
+/// Where an engine has its database.
+#[derive(Clone, Default)]
+pub(super) enum Home {
+    #[default]
+    Memory,
+    /// An engine that outgrows its memory is replaced by one with this file, until the worker is idle.
+    MemoryThenFile(PathBuf),
+    File(PathBuf),
+}
+
+impl Home {
+    fn file(&self) -> Option<&Path> {
+        match self {
+            Self::File(path) => Some(path),
+            Self::Memory | Self::MemoryThenFile(_) => None,
+        }
+    }
+}
+
 #[derive(Default)]
-pub(super) struct Worker(Mutex<Option<SyncSender<Job>>>);
+pub(super) struct Worker {
+    queue: Mutex<Option<SyncSender<Job>>>,
+    home: Home,
+}
 
 impl Worker {
+    pub(super) fn at(home: Home) -> Self {
+        Self { queue: Mutex::default(), home }
+    }
+
     pub(super) async fn evaluate(&self, plan: Arc<Plan>, version: Arc<Version>) -> Result<Evaluation, ApiError> {
         let (reply, evaluation) = oneshot::channel();
         let sent = self.queue()?.try_send(Job { plan, version, reply });
@@ -40,39 +67,41 @@ impl Worker {
     }
 
     fn queue(&self) -> Result<SyncSender<Job>, ApiError> {
-        let mut queue = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut queue = self.queue.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(sender) = &*queue {
             return Ok(sender.clone());
         }
         let (sender, jobs) = sync_channel(WAITING_MAX);
         let thread = std::thread::Builder::new().name("dynamodb".to_owned()).stack_size(STACK_BYTES);
-        thread.spawn(move || serve(&jobs)).map_err(|error| ApiError::Overloaded(error.to_string()))?;
+        let home = self.home.clone();
+        thread.spawn(move || serve(&jobs, &home)).map_err(|error| ApiError::Overloaded(error.to_string()))?;
         Ok(queue.insert(sender).clone())
     }
 }
 
-fn serve(jobs: &Receiver<Job>) {
+fn serve(jobs: &Receiver<Job>, first_home: &Home) {
     while let Ok(first) = jobs.recv() {
         let mut engine = None;
+        let mut home = first_home.clone();
         let following = std::iter::from_fn(|| jobs.recv_timeout(IDLE_MAX).ok());
         for job in std::iter::once(first).chain(following) {
             let mut waiting = vec![job];
             while !waiting.is_empty() {
                 waiting.extend(jobs.try_iter().take(WAITING_MAX - waiting.len()));
-                waiting = take_turns(&mut engine, waiting);
+                waiting = take_turns(&mut engine, &mut home, waiting);
             }
         }
     }
 }
 
 /// Gives each job one turn, and returns those that need another. The jobs of one table keep their order.
-fn take_turns(engine: &mut Option<Engine>, jobs: Vec<Job>) -> Vec<Job> {
+fn take_turns(engine: &mut Option<Engine>, home: &mut Home, jobs: Vec<Job>) -> Vec<Job> {
     let mut busy_tables = BTreeSet::new();
     let mut unfinished = Vec::new();
     for job in jobs.into_iter().filter(|job| !job.reply.is_closed()) {
         if job.plan.tables.keys().any(|alias| busy_tables.contains(alias)) {
             unfinished.push(job);
-        } else if let Some(result) = take_turn(engine, &job).transpose() {
+        } else if let Some(result) = take_turn(engine, home, &job).transpose() {
             drop(job.reply.send(result));
         } else {
             busy_tables.extend(job.plan.tables.keys().cloned());
@@ -83,12 +112,18 @@ fn take_turns(engine: &mut Option<Engine>, jobs: Vec<Job>) -> Vec<Job> {
 }
 
 /// `None` while the job's tables are being copied. An engine that fails or panics isn't put back.
-fn take_turn(kept: &mut Option<Engine>, job: &Job) -> Result<Option<Evaluation>, AwsError> {
+fn take_turn(kept: &mut Option<Engine>, home: &mut Home, job: &Job) -> Result<Option<Evaluation>, AwsError> {
     let result = catch_unwind(AssertUnwindSafe(|| {
-        let mut engine = kept.take().map_or_else(Engine::new, Ok)?;
+        let mut engine = kept.take().map_or_else(|| Engine::new(home.file()), Ok)?;
         let is_ready = engine.prepare(&job.plan, &job.version)?;
         let evaluation = is_ready.then(|| engine.evaluate(&job.plan, &job.version)).transpose()?;
-        *kept = Some(engine);
+        if let Home::MemoryThenFile(path) = home
+            && engine.outgrows_memory()?
+        {
+            *home = Home::File(path.clone());
+        } else if evaluation.is_none() || !engine.has_too_many_tables() {
+            *kept = Some(engine);
+        }
         Ok(evaluation)
     }));
     result.unwrap_or_else(|_| Err(fault("it has panicked"))).map_err(aws_error)

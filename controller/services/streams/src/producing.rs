@@ -70,6 +70,12 @@ fn digest(bytes: &[u8]) -> u128 {
     u128::from_be_bytes(Md5::digest(bytes).into())
 }
 
+/// SDKs retry this exception after a pause, which is what a full store needs.
+fn check_room(apply: &Apply<'_>, stream: &KinesisStream, bytes: usize) -> Result<(), AwsError> {
+    let room = shards::check_room(apply, &stream.arn, bytes as u64);
+    room.map_err(|message| refused(Origin::Gap, "ProvisionedThroughputExceededException", message))
+}
+
 /// Returns the fields of the response that say where the record is.
 fn append(apply: &mut Apply<'_>, stream: &KinesisStream, spans: &[Span], record: Record) -> Result<Value, AwsError> {
     let hash = if stream.ignores_keys { apply.ids.bits() } else { record.hash };
@@ -86,6 +92,7 @@ pub(crate) fn put_record(apply: &mut Apply<'_>, request: &Members) -> Answered {
     let stream = streams::find(apply.state, apply.scope, request)?;
     let record = typed::<Entry>(request)?.checked(&stream, "")?;
     stop_dry_run(request)?;
+    check_room(apply, &stream, record.key.len() + record.data.len())?;
     let spans = resharding::spans(apply.state, apply.scope, &stream)?;
     let mut response = append(apply, &stream, &spans, record)?;
     response["EncryptionType"] = stream.encryption().into();
@@ -102,10 +109,12 @@ pub(crate) fn put_records(apply: &mut Apply<'_>, request: &Members) -> Answered 
     for (index, entry) in batch.records.into_iter().enumerate() {
         records.push(entry.checked(&stream, &format!("records.{}.member.", index + 1))?);
     }
-    if records.iter().map(|record| record.key.len() + record.data.len()).sum::<usize>() > REQUEST_BYTES_MAX {
+    let bytes = records.iter().map(|record| record.key.len() + record.data.len()).sum();
+    if bytes > REQUEST_BYTES_MAX {
         return Err(invalid(Aws, "Records size exceeds 10 MB limit"));
     }
     stop_dry_run(request)?;
+    check_room(apply, &stream, bytes)?;
     let spans = resharding::spans(apply.state, apply.scope, &stream)?;
     let results: Vec<Value> =
         records.into_iter().map(|record| append(apply, &stream, &spans, record)).collect::<Result<_, _>>()?;

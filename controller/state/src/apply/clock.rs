@@ -271,8 +271,7 @@ impl Apply<'_> {
             secret_versions => |row| state.secret_versions.put(Arc::new(row));
         }
         let kinds = old.other_services().map(|services| services.kinds()).unwrap_or_default();
-        for row in old.documents.iter() {
-            let Some(kind) = kinds.iter().find(|kind| *kind.name == *row.key.kind) else { continue };
+        for (row, kind) in crate::document::with_kinds(&old.documents, &kinds) {
             step.moved.set(false);
             // A document that can't be decoded or shifted keeps its bytes.
             if let Ok(Some(body)) = crate::containment::catch(|| (kind.shifted)(row, step))

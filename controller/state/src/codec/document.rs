@@ -5,6 +5,7 @@ use drydock_proto::state as wire;
 use super::Bad;
 use super::row::{FromWire, WireRow};
 use crate::KindName;
+use crate::bodies::Body;
 use crate::key::{DocumentKey, ScopeId};
 use crate::row::DocumentRow;
 
@@ -17,7 +18,7 @@ impl WireRow for DocumentRow {
             scope: self.key.scope.0,
             kind: self.key.kind.to_string(),
             name: self.key.name.to_string(),
-            body: self.body.to_vec(),
+            body: self.body.bytes().into_owned(),
         }
     }
 }
@@ -26,6 +27,6 @@ impl FromWire for DocumentRow {
     fn from_wire(row: wire::DocumentRow) -> Result<Self, Bad> {
         let key =
             DocumentKey { scope: ScopeId(row.scope), kind: KindName::Decoded(row.kind.into()), name: row.name.into() };
-        Ok(Self { key, body: row.body.into() })
+        Ok(Self { key, body: Body::InMemory(row.body.into()) })
     }
 }

@@ -20,7 +20,7 @@ fn inventory(state: &State) -> BTreeMap<String, (usize, usize)> {
     for key in state.all_documents().changed_since(&State::default().all_documents()) {
         let (count, bytes) = kinds.entry(key.kind.to_string()).or_default();
         *count += 1;
-        *bytes += state.document_row(key).unwrap().body.len();
+        *bytes += state.document_row(key).unwrap().body.size();
     }
     kinds.retain(|kind, _| !kind.starts_with("cloudformation:"));
     for chunk in state.export() {

@@ -1,5 +1,6 @@
 //! The stores that resources share, through downtime, floods and restores.
 
+mod bodies;
 mod restores;
 mod retention;
 mod shares;

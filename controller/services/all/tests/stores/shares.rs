@@ -13,7 +13,7 @@ use drydock_storage::proto::state::{TableContents, TableUsage};
 use drydock_world::{World, ask, ask_as_controller, done, text};
 use serde_json::{Value, json};
 
-use super::{create_stream, problem, problems};
+use super::{HOUR_MS, create_stream, problem, problems};
 use crate::callers::{add_function, arn};
 
 const MIB: u64 = 1 << 20;
@@ -21,6 +21,7 @@ const MIB: u64 = 1 << 20;
 static COUNTERS: Service = Service {
     internal: &[
         (ShardUsage::KIND, store::<ShardUsage>),
+        (shards::Shard::KIND, store::<shards::Shard>),
         (TableUsage::KIND, store::<TableUsage>),
         (TableContents::KIND, store::<TableContents>),
         (LambdaBacklog::KIND, store::<LambdaBacklog>),
@@ -90,7 +91,8 @@ fn the_largest_stream_loses_its_oldest_records_although_another_has_the_largest_
             put(world, "busy", shard);
         }
         assert_eq!(problems(world, "limit"), []);
-        set(world, "", ShardUsage { bytes: shards::BYTES_MAX, ..ShardUsage::default() });
+        world.now += HOUR_MS;
+        set(world, "", ShardUsage { bytes: shards::bytes_max(schema), ..ShardUsage::default() });
         let warning = problems(world, "limit").remove(0);
         assert!(!warning.is_fault && warning.message.contains("stream/busy holds 1 MiB"), "{warning:?}");
         put(world, "busy", 1);
@@ -98,6 +100,32 @@ fn the_largest_stream_loses_its_oldest_records_although_another_has_the_largest_
         assert_eq!(lost(world, "busy"), of_busy);
         assert!(problem(world, "loss", words).is_fault);
     }
+}
+
+#[test]
+fn a_stream_of_young_records_is_refused_at_the_bound_and_leaves_the_reserve_to_others() {
+    let world = &mut world(SCHEMA_FAIR_STORES);
+    let limit = shards::bytes_max(SCHEMA_FAIR_STORES);
+    let put = |world: &mut World, stream: &str| {
+        let record = json!({ "PartitionKey": "k", "Data": "AAAA".repeat(100_000) });
+        ask(world, "kinesis:PutRecords", &json!({ "StreamName": stream, "Records": [record] })).map(drop)
+    };
+    create_stream(world, "quiet", 1);
+    create_stream(world, "busy", 1);
+    (0..9).for_each(|_| put(world, "busy").unwrap());
+    let busy = arn("kinesis", "stream/busy");
+    let shard = shards::get(&world.state, &world.scope, &busy, 0).unwrap();
+    set(world, &format!("{busy} {:010}", 0), shards::Shard { bytes: limit, ..shard });
+    set(world, "", ShardUsage { bytes: limit, ..ShardUsage::default() });
+
+    world.now += HOUR_MS - 1;
+    let refusal = put(world, "busy").unwrap_err();
+    assert!(refusal.starts_with("ProvisionedThroughputExceededException: Drydock keeps at most 3072 MiB"), "{refusal}");
+    put(world, "quiet").unwrap();
+    assert_eq!(problems(world, "loss"), []);
+    world.now += 1;
+    put(world, "busy").unwrap();
+    problem(world, "loss", "stream/busy has lost 4 records early");
 }
 
 /// Creates a table that seems to hold this many bytes, and returns the commit of one more item.
@@ -129,15 +157,21 @@ fn a_full_table_is_named_and_leaves_room_for_the_others() {
 
     set(world, "", TableUsage { bytes: 256 * MIB, tokens: 0 });
     ask_as_controller(world, "dynamodb:CommitItems", &small).unwrap_err();
-    assert_eq!(needed_schema(world, &large), SCHEMA_KEPT_DATA);
-    assert_eq!(needed_schema(world, &small), SCHEMA_FAIR_STORES);
+    assert_eq!(needed_schema(world, &large), SCHEMA_FAIR_STORES);
     world.schema = SCHEMA_FAIR_STORES;
+    ask_as_controller(world, "dynamodb:CommitItems", &large).unwrap();
+
+    let id = text(&large, "/tables/large/id");
+    set(world, &id, TableContents { size: 3_000 * MIB, ..TableContents::default() });
+    set(world, "", TableUsage { bytes: 3_072 * MIB, tokens: 0 });
+    let mut large = large;
+    large["tables"]["large"]["writes"][0][0] = json!(r#"["b"]"#);
     ask_as_controller(world, "dynamodb:CommitItems", &small).unwrap();
     assert!(ask_as_controller(world, "dynamodb:CommitItems", &large).unwrap_err().contains("smaller than large"));
     assert!(problem(world, "limit", "The table large").is_fault);
 
-    // A write that needs no more memory is accepted even when the reserve is used up.
-    set(world, "", TableUsage { bytes: 320 * MIB, tokens: 0 });
+    // A write that needs no more space is accepted even when the reserve is used up.
+    set(world, "", TableUsage { bytes: 3_840 * MIB, tokens: 0 });
     ask_as_controller(world, "dynamodb:CommitItems", &small).unwrap();
 }
 
@@ -194,12 +228,12 @@ fn each_endpoint_leaves_half_of_the_reserve_to_the_next() {
 #[test]
 fn a_table_is_no_fault_while_the_reserve_has_room_for_it() {
     let world = &mut world(SCHEMA_FAIR_STORES);
-    let mut small = table(world, "small", 30 * MIB);
-    set(world, "", TableUsage { bytes: 256 * MIB, tokens: 0 });
+    let mut small = table(world, "small", 380 * MIB);
+    set(world, "", TableUsage { bytes: 3_072 * MIB, tokens: 0 });
     assert!(!problem(world, "limit", "The table small").is_fault);
 
     // A transaction may read a full table while it writes to another.
-    let mut large = table(world, "large", 190 * MIB);
+    let mut large = table(world, "large", 2_600 * MIB);
     large["tables"]["large"]["writes"] = json!([]);
     small["tables"]["large"] = large["tables"]["large"].take();
     ask_as_controller(world, "dynamodb:CommitItems", &small).unwrap();

@@ -1,5 +1,7 @@
-//! The bound on the memory of all streams. At the bound the largest stream loses its oldest records. Refusing new records instead would
-//! stop a table's writes until a day's retention had passed, because reading a stream frees nothing.
+//! The bound on the size of all streams. Reading a stream frees nothing, so refusing records at the bound would stop its producers until a
+//! day's retention had passed. The largest stream therefore loses the records that its consumers have had an hour to read, and producers
+//! are refused only if it has none. A table's stream can't refuse a change, so it loses younger records too. Smaller streams go on in
+//! the reserve, and when that is full, the largest stream loses records of any age.
 
 use std::collections::BTreeMap;
 
@@ -9,20 +11,62 @@ use crate::proto::state::ShardUsage;
 use crate::shares::{self, Budget};
 use crate::{Apply, Millis, Query, SCHEMA_FAIR_STORES, Scope, ServiceProblem, State};
 
-/// Bytes of the records of all streams in a cluster.
-pub const BYTES_MAX: u64 = 256 * 1_024 * 1_024;
 /// Bytes that one eviction frees, so that only few appends search for the largest stream.
 const EVICTED_BYTES: u64 = 1_024 * 1_024;
+/// A younger record is evicted only when the reserve is full.
+const PROTECTED_MS: Millis = 3_600_000;
+
+/// Bytes of the records of all streams in a cluster. Replicas of earlier releases keep them in memory.
+#[must_use]
+pub const fn bytes_max(schema: u32) -> u64 {
+    if schema >= SCHEMA_FAIR_STORES { 3 << 30 } else { 256 << 20 }
+}
+
+const fn budget(schema: u32) -> Budget {
+    Budget { limit: bytes_max(schema) }
+}
+
+fn is_protected(shard: &Shard, ages_from: Millis, now: Millis) -> bool {
+    !shard.is_of_table() && now < ages_from + PROTECTED_MS
+}
+
+/// Checks that a stream can take this many bytes from a producer without evicting a protected record.
+///
+/// # Errors
+/// The message for a producer that must wait.
+pub fn check_room(apply: &Apply<'_>, stream: &str, bytes: u64) -> Result<(), String> {
+    let total = total_bytes(apply.state) + bytes;
+    if apply.schema < SCHEMA_FAIR_STORES || total <= bytes_max(apply.schema) {
+        return Ok(());
+    }
+    let own: u64 = list(apply.state, apply.scope, stream).iter().map(|shard| shard.bytes).sum();
+    let can_lose_records = |(largest, _): &(Stream, u64)| {
+        let shards = list(apply.state, &largest.scope, &largest.arn);
+        shards.iter().any(|shard| shard.oldest_ages_from().is_some_and(|from| !is_protected(shard, from, apply.now)))
+    };
+    if budget(apply.schema).fits_reserve(own + bytes, total)
+        || largest_streams(apply.state).first().is_some_and(can_lose_records)
+    {
+        return Ok(());
+    }
+    Err(format!(
+        "Drydock keeps at most {} MiB of records in the streams of a cluster, and discards none that is less than an hour old. \
+         Write more slowly, or delete a stream.",
+        bytes_max(apply.schema) >> 20
+    ))
+}
 
 /// Counts the bytes of a new record, and evicts old records until the bound holds again.
 pub(super) fn make_room(apply: &mut Apply<'_>, bytes: u64) {
     let mut own_usage = usage(apply.state, apply.scope);
     own_usage.bytes += bytes;
     apply.put_document(apply.scope, "", &own_usage);
-    while total_bytes(apply.state) > BYTES_MAX {
+    while total_bytes(apply.state) > bytes_max(apply.schema) {
         if apply.schema >= SCHEMA_FAIR_STORES {
             let Some((stream, _)) = largest_streams(apply.state).into_iter().next() else { break };
-            evict(apply, &stream);
+            if evict(apply, &stream) == 0 {
+                break;
+            }
         } else {
             let Some((scope, mut shard)) = largest_shard(apply.state) else { break };
             discard_while(apply, &scope, &mut shard, &|_, freed| freed < EVICTED_BYTES);
@@ -38,8 +82,11 @@ struct Stream {
     arn: String,
 }
 
-/// Discards the records that have arrived first, whichever shards they are in. Consumers are most likely to have read those.
-fn evict(apply: &mut Apply<'_>, Stream { scope, arn }: &Stream) {
+/// Discards the records that have arrived first, whichever shards they are in. Consumers are most likely to have read those. Returns
+/// the bytes that were freed.
+fn evict(apply: &mut Apply<'_>, Stream { scope, arn }: &Stream) -> u64 {
+    let now = apply.now;
+    let has_reserve = budget(apply.schema).fits_reserve(0, total_bytes(apply.state));
     let by_age = |shard: Shard| (shard.bytes > 0).then_some(((shard.oldest_arrived_at, shard.number), shard));
     let mut shards: BTreeMap<_, Shard> = list(apply.state, scope, arn).into_iter().filter_map(by_age).collect();
     let mut bytes = 0;
@@ -48,14 +95,20 @@ fn evict(apply: &mut Apply<'_>, Stream { scope, arn }: &Stream) {
         && let Some((_, mut shard)) = shards.pop_first()
     {
         let until = shards.values().find_map(|next| next.oldest_arrived_at).unwrap_or(Millis::MAX);
+        let before = shard.clone();
         let evicted = discard_while(apply, scope, &mut shard, &|record, freed| {
-            record.arrived_at <= until && bytes + freed < EVICTED_BYTES
+            let is_kept = has_reserve && is_protected(&before, before.ages_from(record), now);
+            !is_kept && record.arrived_at <= until && bytes + freed < EVICTED_BYTES
         });
+        if evicted.bytes == 0 {
+            break;
+        }
         bytes += evicted.bytes;
         records += evicted.positions.len();
         shards.extend(by_age(shard));
     }
     losses::note(apply, scope, arn, None, records);
+    bytes
 }
 
 fn total_bytes(state: &State) -> u64 {
@@ -86,11 +139,11 @@ fn largest_shard(state: &State) -> Option<(Scope, Shard)> {
 /// The region's streams that fill the store.
 pub(super) fn problems(query: &Query<'_>) -> Vec<ServiceProblem> {
     let total = total_bytes(query.state);
-    if usage(query.state, query.scope).bytes == 0 || !(Budget { limit: BYTES_MAX }).is_crowded(total) {
+    if usage(query.state, query.scope).bytes == 0 || !budget(query.state.schema()).is_crowded(total) {
         return Vec::new();
     }
     let consequence = if query.state.schema() >= SCHEMA_FAIR_STORES {
-        "the largest stream loses its oldest records"
+        "the largest stream loses its records of more than an hour ago, and then refuses new records"
     } else {
         "any stream can lose records until you run `drydock controller finish-upgrade`"
     };
@@ -101,7 +154,7 @@ pub(super) fn problems(query: &Query<'_>) -> Vec<ServiceProblem> {
             stream.arn,
             bytes >> 20,
             total >> 20,
-            BYTES_MAX >> 20
+            bytes_max(query.state.schema()) >> 20
         );
         ServiceProblem { resource: Some(losses::resource(query, &stream.arn)), ..shares::warning(message) }
     };

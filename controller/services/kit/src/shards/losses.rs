@@ -3,7 +3,7 @@
 
 use drydock_proto::control::FindingResource;
 
-use super::{BYTES_MAX, usage};
+use super::{bytes_max, usage};
 use crate::proto::state::RecordLoss;
 use crate::{Apply, ClockShift, Document, Millis, PROBLEM_SHOWN_MS, Query, Scope, ServiceProblem, time_text};
 
@@ -81,7 +81,10 @@ impl RecordLoss {
         let cause = match &self.consumer {
             Some(consumer) if *consumer == self.stream => "that expired undelivered".to_owned(),
             Some(consumer) => format!("that expired before delivery to {consumer}"),
-            None => format!("early, because all streams together hold at most {} MiB", BYTES_MAX >> 20),
+            None => format!(
+                "early, because all streams together hold at most {} MiB",
+                bytes_max(query.state.schema()) >> 20
+            ),
         };
         let resource = resource(query, &self.stream);
         let message = format!(

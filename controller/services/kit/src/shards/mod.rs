@@ -3,10 +3,11 @@
 
 mod eviction;
 mod losses;
+mod pages;
 mod reading;
 mod trimming;
 
-pub use eviction::BYTES_MAX;
+pub use eviction::{bytes_max, check_room};
 pub use losses::{LOSS, LOSS_FINDING};
 pub use reading::{Positions, ends, get, list, unread};
 pub use trimming::downtime_would_lose_records;
@@ -21,7 +22,7 @@ use crate::{
 /// A shard's first position is its time of creation times this number. A position from an earlier stream of the same name is therefore
 /// before all records of the new stream.
 const POSITIONS_PER_MS: u64 = 10_000;
-/// The memory that a record takes beside its key and its data.
+/// What a record counts for beside its key and its data.
 const RECORD_OVERHEAD_BYTES: usize = 256;
 
 pub(crate) static SERVICE: Service = Service {
@@ -70,8 +71,14 @@ impl Document for Shard {
 
 impl Document for ShardRecord {
     const KIND: &'static str = "shards:record";
+    const IS_BULKY: bool = true;
+
+    fn is_affected_by(shift: &ClockShift) -> bool {
+        shift.distance_ms() < 0
+    }
 
     fn shift_times(&mut self, shift: &ClockShift) {
+        self.preceding.iter_mut().for_each(|record| record.shift_times(shift));
         let before = self.arrived_at;
         shift.past(&mut self.arrived_at);
         // A record whose time of arrival is corrected keeps its age.
@@ -92,7 +99,11 @@ fn shard_name(stream: &str, number: u32) -> String {
 }
 
 fn record_name(shard: &Shard, position: u64) -> String {
-    format!("{} {} {position:020}", shard.stream, shard.number)
+    format!("{}{position:020}", records_prefix(shard))
+}
+
+fn records_prefix(shard: &Shard) -> String {
+    format!("{} {} ", shard.stream, shard.number)
 }
 
 fn footprint(record: &ShardRecord) -> u64 {
@@ -129,15 +140,18 @@ pub fn append(apply: &mut Apply<'_>, stream: &str, number: u32, key: &str, data:
         data,
         lineage,
         earlier_downtime_ms: shard.downtime_ms,
+        preceding: Vec::new(),
     };
-    apply.put_document(apply.scope, &record_name(&shard, record.position), &record);
+    let position = record.position;
+    let bytes = footprint(&record);
+    pages::store(apply, &mut shard, record);
     shard.next_position += 1;
-    shard.bytes += footprint(&record);
+    shard.bytes += bytes;
     shard.oldest_arrived_at.get_or_insert(apply.now);
     store(apply, apply.scope, &shard);
     trimming::trim_busy_shard(apply, shard);
-    eviction::make_room(apply, footprint(&record));
-    Some(record.position)
+    eviction::make_room(apply, bytes);
+    Some(position)
 }
 
 /// Ends a shard. It can be read until its retention has passed, and is then removed.
@@ -165,6 +179,11 @@ pub fn discard_before(apply: &mut Apply<'_>, stream: &str, number: u32, position
 /// Removes a stream's shards at once. Their records are discarded with them.
 pub fn remove(apply: &mut Apply<'_>, stream: &str) {
     for mut shard in list(apply.state, apply.scope, stream) {
+        // By their names, because reading gigabytes would hold up the log. Discarding then only frees the empty shard's bytes.
+        let documents = apply.state.names_and_sizes::<ShardRecord>(apply.scope, &records_prefix(&shard));
+        for name in documents.map(|(name, _)| name.to_owned()).collect::<Vec<_>>() {
+            apply.remove_document::<ShardRecord>(apply.scope, &name);
+        }
         trimming::discard_while(apply, apply.scope, &mut shard, &|_, _| true);
         apply.remove_document::<Shard>(apply.scope, &shard_name(stream, shard.number));
     }

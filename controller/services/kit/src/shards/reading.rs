@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{POSITIONS_PER_MS, Shard, ShardRecord, record_name, shard_name};
+use super::{POSITIONS_PER_MS, Shard, ShardRecord, pages, record_name, records_prefix, shard_name};
 use crate::{Millis, Scope, State};
 
 /// The position of a consumer's next record, by the shard's number. A shard without an entry is read from its oldest record.
@@ -84,15 +84,17 @@ impl Shard {
         (is_in_range && self.sequence_number(position) == sequence_number).then_some(position)
     }
 
-    /// The records from a position on, or from the oldest record if that is later. None is decoded before it is asked for.
+    /// The records from a position on, or from the oldest record if that is later. No page is read before it is asked for.
     pub fn records<'a>(
         &self,
         state: &'a State,
         scope: &Scope,
         from: u64,
     ) -> impl Iterator<Item = ShardRecord> + use<'a> {
-        let prefix = format!("{} {} ", self.stream, self.number);
-        state.documents_from::<ShardRecord>(scope, &prefix, &format!("{from:020}")).map(|(_, record)| record)
+        // A page keeps its discarded records until its last record goes.
+        let from = from.max(self.oldest_position);
+        let documents = state.documents_from::<ShardRecord>(scope, &records_prefix(self), &format!("{from:020}"));
+        documents.flat_map(|(_, last)| pages::unpack(last)).skip_while(move |record| record.position < from)
     }
 
     /// The position of the first record at or after a position. A restore leaves positions without records.

@@ -33,17 +33,21 @@ pub(super) fn discard_while(
     condition: &dyn Fn(&ShardRecord, u64) -> bool,
 ) -> Discarded {
     let mut discarded = Discarded::default();
-    loop {
-        let oldest = shard.records(apply.state, scope, shard.oldest_position).next();
-        shard.oldest_arrived_at = oldest.as_ref().map(|record| record.arrived_at);
-        shard.downtime_since_oldest_ms =
-            oldest.as_ref().map_or(0, |record| shard.downtime_ms - record.earlier_downtime_ms);
-        let Some(record) = oldest.filter(|record| condition(record, discarded.bytes)) else { break };
-        apply.remove_document::<ShardRecord>(scope, &record_name(shard, record.position));
-        shard.oldest_position = record.position + 1;
+    let mut oldest_kept = None;
+    for record in shard.records(apply.state, scope, shard.oldest_position) {
+        if !condition(&record, discarded.bytes) {
+            oldest_kept = Some(record);
+            break;
+        }
         discarded.positions.push(record.position);
         discarded.bytes += footprint(&record);
     }
+    for position in &discarded.positions {
+        apply.remove_document::<ShardRecord>(scope, &record_name(shard, *position));
+        shard.oldest_position = position + 1;
+    }
+    shard.oldest_arrived_at = oldest_kept.as_ref().map(|record| record.arrived_at);
+    shard.downtime_since_oldest_ms = oldest_kept.map_or(0, |record| shard.downtime_ms - record.earlier_downtime_ms);
     // An empty shard frees all its bytes even if a record couldn't be decoded, so eviction always makes progress.
     if shard.oldest_arrived_at.is_none() {
         discarded.bytes = shard.bytes;
@@ -102,8 +106,13 @@ pub fn downtime_would_lose_records(state: &State, now: Millis, to: Millis) -> bo
 }
 
 impl Shard {
+    /// The time from which the age of the oldest record counts.
+    pub(super) fn oldest_ages_from(&self) -> Option<Millis> {
+        Some(self.oldest_arrived_at?.saturating_add_signed(self.downtime_since_oldest_ms))
+    }
+
     fn oldest_expires_at(&self) -> Option<Millis> {
-        Some(self.oldest_arrived_at?.saturating_add_signed(self.downtime_since_oldest_ms) + self.retention_ms)
+        Some(self.oldest_ages_from()? + self.retention_ms)
     }
 
     fn removed_at(&self) -> Option<Millis> {

@@ -19,7 +19,7 @@ use crate::proto::state::TableToken;
 pub const OPERATION: &str = "CommitItems";
 /// The log's name for a table's write that ends in [`Outcome::Rebind`] if its commit is outdated. Clients and timers then try again.
 pub const ATTEMPT: &str = "/drydock.dynamodb/Attempt";
-/// The same write, as one that ends an upgrade. Its items fit only into the reserve, which schema 7 lacks.
+/// The same write, as one that ends an upgrade. Its items exceed the limit of schema 7.
 pub(crate) const ATTEMPT_IN_RESERVE: &str = "/drydock.dynamodb/AttemptInReserve";
 const OUTDATED: &str = "TransactionConflictException";
 

@@ -90,17 +90,25 @@ impl Layout {
     /// item has no valid key.
     #[must_use]
     pub fn key_of(&self, item: &Value) -> Option<String> {
-        let part = |element: &KeyElement| {
-            let (kind, content) = item[&element.attribute_name].as_object()?.iter().next()?;
-            let text = content.as_str()?;
-            match kind.as_str() {
-                "N" => validation::number(text).ok(),
-                "B" => Some(text.trim_end_matches('=').to_owned()),
-                _ => Some(text.to_owned()),
-            }
-        };
+        let part = |element: &KeyElement| key_part(&item[&element.attribute_name]);
         let parts: Vec<String> = self.key_schema.iter().map(part).collect::<Option<_>>()?;
         Some(Value::from(parts).to_string())
+    }
+
+    /// The start of the keys of all items that have this value as their partition key. `None` if no item can have it.
+    #[must_use]
+    pub fn partition_prefix(value: &Value) -> Option<String> {
+        Some(format!("[{}", Value::from(key_part(value)?)))
+    }
+}
+
+fn key_part(value: &Value) -> Option<String> {
+    let (kind, content) = value.as_object()?.iter().next()?;
+    let text = content.as_str()?;
+    match kind.as_str() {
+        "N" => validation::number(text).ok(),
+        "B" => Some(text.trim_end_matches('=').to_owned()),
+        _ => Some(text.to_owned()),
     }
 }
 

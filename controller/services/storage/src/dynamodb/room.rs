@@ -1,4 +1,4 @@
-//! The memory that the tables of a region share. The table that fills it is refused, and smaller tables go on in the reserve.
+//! The space that the tables of a region share. The table that fills it is refused, and smaller tables go on in the reserve.
 
 use drydock_kit::Origin::Gap;
 use drydock_kit::proto::state::RecordedResource;
@@ -9,10 +9,14 @@ use super::commit::{ATTEMPT, ATTEMPT_IN_RESERVE, Commit};
 use super::definition::{Definition, TABLES};
 use super::store;
 
-/// The memory of all items in a region. Writes that need no more memory are always accepted.
-const BYTES: Budget = Budget { limit: 256 * 1_024 * 1_024 };
 /// A table counts as full when it has no room for this many bytes, which is the JSON of a large binary item.
 const LARGE_ITEM_BYTES: u64 = 600 * 1_024;
+
+/// The footprint of all items in a region. Writes that need no more space are always accepted. Replicas of earlier releases keep the
+/// items in memory.
+const fn budget(schema: u32) -> Budget {
+    Budget { limit: if schema >= SCHEMA_FAIR_STORES { 3 << 30 } else { 256 << 20 } }
+}
 
 impl Commit {
     /// The log's name for the write that carries the commit.
@@ -26,7 +30,7 @@ impl Commit {
     /// Checks that an entry of this schema finds room for the items.
     ///
     /// # Errors
-    /// The commit needs more memory than it frees, and one of the tables that grow is full.
+    /// The commit needs more space than it frees, and one of the tables that grow is full.
     pub fn check_room(&self, state: &State, scope: &Scope, schema: u32) -> Result<(), AwsError> {
         let before = store::usage(state, scope).bytes;
         let mut total = before;
@@ -43,9 +47,10 @@ impl Commit {
                 growing.push((name, store::table_bytes(state, scope, &table.id) + added - freed));
             }
         }
-        let full = growing.into_iter().find(|(_, own)| total > before && !BYTES.admits(schema, *own, total));
+        let full = growing.into_iter().find(|(_, own)| total > before && !budget(schema).admits(schema, *own, total));
         let Some((name, _)) = full else { return Ok(()) };
-        let limit = format!("Drydock keeps at most {} MiB of items in the tables of a region", BYTES.limit >> 20);
+        let limit =
+            format!("Drydock keeps at most {} MiB of items in the tables of a region", budget(schema).limit >> 20);
         let text = if schema >= SCHEMA_FAIR_STORES {
             format!("{limit}, and a reserve for tables that are smaller than {name}. Delete items or tables.")
         } else {
@@ -59,11 +64,12 @@ impl Commit {
 pub(crate) fn problems(query: &Query<'_>) -> Vec<ServiceProblem> {
     let Query { state, scope, .. } = *query;
     let total = store::usage(state, scope).bytes;
-    if !BYTES.is_crowded(total) {
+    let budget = budget(state.schema());
+    if !budget.is_crowded(total) {
         return Vec::new();
     }
     let problem = |(name, bytes): (String, u64)| {
-        let is_fault = !BYTES.admits(state.schema(), bytes + LARGE_ITEM_BYTES, total + LARGE_ITEM_BYTES);
+        let is_fault = !budget.admits(state.schema(), bytes + LARGE_ITEM_BYTES, total + LARGE_ITEM_BYTES);
         let consequence = if is_fault { "refuses new items" } else { "will soon refuse new items" };
         let message = format!(
             "The table {name} in {} holds about {} MiB, and {consequence}, because the region's tables hold {} MiB and their \
@@ -71,7 +77,7 @@ pub(crate) fn problems(query: &Query<'_>) -> Vec<ServiceProblem> {
             scope.region,
             bytes >> 20,
             total >> 20,
-            BYTES.limit >> 20
+            budget.limit >> 20
         );
         let resource = query.finding_resource("AWS::DynamoDB::Table", "dynamodb", &format!("table/{name}"), &name);
         ServiceProblem { is_fault, resource: Some(resource), ..shares::warning(message) }

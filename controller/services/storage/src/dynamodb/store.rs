@@ -1,6 +1,6 @@
 //! The items of tables as documents. Every change of an item passes here, so counters, expiry and streams never disagree with the items.
 
-use drydock_kit::{Apply, Document, Keys, Scope, State};
+use drydock_kit::{Apply, ClockShift, Document, Keys, Scope, State};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -10,13 +10,18 @@ use super::upkeep;
 pub use crate::proto::state::TableItem;
 use crate::proto::state::{TableContents, TableUsage};
 
-/// The memory that an item takes beside its name and its JSON.
+/// What an item counts for beside its name and its JSON.
 const ITEM_OVERHEAD_BYTES: usize = 200;
 
 impl Document for TableItem {
     const KIND: &'static str = "dynamodb:item";
     /// Orders the expiring items of each table by time.
     const KEYS: Option<Keys<Self>> = Some(|item| item.expiry_key.iter().cloned().collect());
+    const IS_BULKY: bool = true;
+
+    fn is_affected_by(_: &ClockShift) -> bool {
+        false
+    }
 }
 
 impl Document for TableContents {
@@ -54,6 +59,17 @@ pub fn items<'a>(
     documents.filter_map(|(name, item)| Some((split_name(name)?.1, item)))
 }
 
+/// The keys of a table's items that start with `prefix`, each with about the size of its item. No item is read.
+pub fn keys_and_sizes<'a>(
+    state: &'a State,
+    scope: &Scope,
+    table_id: &str,
+    prefix: &str,
+) -> impl Iterator<Item = (&'a str, usize)> + use<'a> {
+    let documents = state.names_and_sizes::<TableItem>(scope, &item_name(table_id, prefix));
+    documents.filter_map(|(name, size)| Some((split_name(name)?.1, size)))
+}
+
 /// A table's counters, which are zero before its first item.
 #[must_use]
 pub fn contents(state: &State, scope: &Scope, table_id: &str) -> TableContents {
@@ -69,7 +85,8 @@ pub(super) fn footprint(key: &str, json: &str) -> u64 {
 }
 
 /// About the sum of the footprints of a table's items. It is lower, because AWS's size of an item leaves out the syntax of JSON.
-pub(super) fn table_bytes(state: &State, scope: &Scope, table_id: &str) -> u64 {
+#[must_use]
+pub fn table_bytes(state: &State, scope: &Scope, table_id: &str) -> u64 {
     let contents = contents(state, scope, table_id);
     contents.size + contents.items * ITEM_OVERHEAD_BYTES as u64
 }
