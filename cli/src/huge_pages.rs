@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
-/// MiB of resident memory from which on a controller has them. An idle one is below 40.
-const LARGE_MIB: u64 = 48;
+/// MiB of resident data from which on a controller has them. The program's text doesn't count, because it alone can exceed this.
+const LARGE_MIB: u64 = 32;
 /// Between two looks.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 
@@ -27,6 +27,6 @@ pub(crate) async fn take_once_large() {
 /// Of this process, as Linux tells it.
 fn resident_mib() -> Option<u64> {
     let status = std::fs::read_to_string("/proc/self/status").ok()?;
-    let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"))?;
+    let line = status.lines().find_map(|line| line.strip_prefix("RssAnon:"))?;
     Some(line.split_whitespace().next()?.parse::<u64>().ok()? / 1_024)
 }
