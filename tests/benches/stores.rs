@@ -8,6 +8,7 @@
 )]
 
 use std::ops::Range;
+use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -107,8 +108,15 @@ impl Controller {
         Ok(mib(self.cluster.controllers[0].process()?.resident_bytes()?))
     }
 
-    fn written_mib(&mut self) -> Result<f64> {
-        Ok(mib(self.cluster.controllers[0].process()?.written_bytes()?))
+    /// All that the data folder's device has written. A process's own count has whole folios of the page cache, which can make it several
+    /// times too high for a log that is synced after each append.
+    fn written_mib(&self) -> Result<f64> {
+        const SECTOR_BYTES: u64 = 512;
+        rustix::fs::sync();
+        let device = std::fs::metadata(&self.cluster.controllers[0].data_dir)?.dev();
+        let path = format!("/sys/dev/block/{}:{}/stat", rustix::fs::major(device), rustix::fs::minor(device));
+        let counters = std::fs::read_to_string(path).context("the data folder isn't on a block device")?;
+        Ok(mib(counters.split_whitespace().nth(6).context("no count of sectors")?.parse::<u64>()? * SECTOR_BYTES))
     }
 
     /// Returns the seconds from a start after `kill -9` until an item is read.
@@ -133,13 +141,14 @@ async fn seconds_of<T>(work: impl Future<Output = Result<T>>) -> Result<f64> {
 async fn footprint(controller: &mut Controller) -> Result<Figures> {
     let items =
         (FOOTPRINT_BYTES / controller.bytes).min(RELEASED_ITEM_BYTES / (controller.bytes + ITEM_OVERHEAD_BYTES));
+    let written_at_start = controller.written_mib()?;
     let mut figures = vec![(
         "Seconds for the records",
         seconds_of(controller.put_records(0..FOOTPRINT_BYTES / controller.bytes)).await?,
     )];
     figures.push(("MiB of memory with the records", controller.memory_mib().await?));
     let written = controller.written_mib()?;
-    figures.push(("MiB written for the records", written));
+    figures.push(("MiB written for the records", written - written_at_start));
     figures.push(("Seconds for the items", seconds_of(controller.put_items(NAME, 0..items)).await?));
     figures.push(("MiB of memory with records and items", controller.memory_mib().await?));
     figures.push(("MiB written for the items", controller.written_mib()? - written));

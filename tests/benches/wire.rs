@@ -1,10 +1,12 @@
 //! Calls a second on the AWS wire and their latency for 1, 16 and 64 connections: three controllers on this machine beside
 //! moto's server, in the same run, by the same load generator with the same requests, in alternated rounds.
 //!
-//! `cargo bench -p drydock-tests --bench wire -- [--seconds N] [--rounds N] [--clients 1,16,64] [--spread] [--only OPERATION]`
+//! `cargo bench -p drydock-tests --bench wire -- [--seconds N] [--rounds N] [--clients 1,16,64] [--spread] [--only OPERATION]
+//! [--beside PROGRAM]`
 //!
 //! By default every connection goes to the leader; `--spread` measures a controller that doesn't lead, too, and so hands
 //! each write on. Drydock answers a write after two of three controllers have synced it to disk; moto keeps all in memory.
+//! `--beside` puts another `drydock` in moto's place.
 #![allow(clippy::print_stdout, reason = "a benchmark prints, and its figures are for people")]
 
 use std::sync::Arc;
@@ -31,10 +33,12 @@ struct Arguments {
     clients: Vec<usize>,
     spread: bool,
     only: Option<String>,
+    beside: Option<std::path::PathBuf>,
 }
 
 fn arguments() -> Result<Arguments> {
-    let mut found = Arguments { seconds: 2, rounds: 2, clients: vec![1, 16, 64], spread: false, only: None };
+    let mut found =
+        Arguments { seconds: 2, rounds: 2, clients: vec![1, 16, 64], spread: false, only: None, beside: None };
     let mut given = std::env::args().skip(1);
     while let Some(flag) = given.next() {
         let mut value = || given.next().with_context(|| format!("{flag} needs a value"));
@@ -44,6 +48,7 @@ fn arguments() -> Result<Arguments> {
             "--clients" => found.clients = value()?.split(',').map(str::parse).collect::<Result<_, _>>()?,
             "--spread" => found.spread = true,
             "--only" => found.only = Some(value()?),
+            "--beside" => found.beside = Some(std::fs::canonicalize(value()?).context("--beside")?),
             // What `cargo bench` puts in.
             "--bench" => {}
             other => bail!("unknown argument {other}"),
@@ -93,20 +98,30 @@ async fn measure(sides: &[Side], operation: Operation, clients: usize, arguments
             println!("                  first error: {error}");
         }
     }
-    let Some((theirs, ours)) = all.split_last().filter(|_| sides.last().is_some_and(|side| side.name == "moto")) else {
-        return Ok(());
-    };
+    let peer = sides.last().map(|side| side.name).filter(|name| !name.starts_with("drydock"));
+    let Some(((theirs, ours), peer)) = all.split_last().zip(peer) else { return Ok(()) };
     for (side, found) in sides.iter().zip(ours) {
-        let wanted = target(operation).filter(|_| clients == TARGET_AT);
+        let wanted = target(operation).filter(|_| clients == TARGET_AT && peer == "moto");
         let wanted = wanted.map_or_else(String::new, |(least, aim)| format!(" (asked for: {least}, aimed at: {aim})"));
         println!(
-            "  {:16}{:>8.1} times moto's rate{wanted}, p99 {:.3} times moto's",
+            "  {:16}{:>8.2} times {peer}'s rate{wanted}, p99 {:.3} times {peer}'s",
             side.name,
             found.rate() / theirs.rate(),
             found.percentile_ms(99) / theirs.percentile_ms(99)
         );
     }
     Ok(())
+}
+
+/// Starts a cluster, and returns it with its leader's side.
+async fn start(name: &'static str, program: std::path::PathBuf, arguments: &Arguments) -> Result<(Cluster, Side)> {
+    let options = Options { capacity: CAPACITY, alone: arguments.beside.is_none(), program, ..Options::default() };
+    let instances = options.instances;
+    let mut cluster = Cluster::start(options).await?;
+    let leader = cluster.leader().await?;
+    let address = cluster.controllers[leader].aws_address.clone();
+    Side::make_bare(&address, BARE, (instances, CAPACITY.0, CAPACITY.1)).await?;
+    Ok((cluster, Side::prepare(name, &address, BARE).await?))
 }
 
 #[tokio::main]
@@ -119,18 +134,20 @@ async fn main() -> Result<()> {
         arguments.rounds,
         arguments.seconds
     );
-    let options = Options { capacity: CAPACITY, alone: true, ..Options::default() };
-    let instances = options.instances;
-    let mut cluster = Cluster::start(options).await?;
-    let leader = cluster.leader().await?;
-    let address = cluster.controllers[leader].aws_address.clone();
-    Side::make_bare(&address, BARE, (instances, CAPACITY.0, CAPACITY.1)).await?;
-    let mut sides = vec![Side::prepare("drydock", &address, BARE).await?];
+    let (mut cluster, own) = start("drydock", drydock_tests::binary(), &arguments).await?;
+    let mut sides = vec![own];
     if arguments.spread {
-        let follower = (leader + 1) % cluster.controllers.len();
+        let follower = (cluster.leader().await? + 1) % cluster.controllers.len();
         sides.push(Side::prepare("drydock follower", &cluster.controllers[follower].aws_address, BARE).await?);
     }
+    let mut beside = None;
+    if let Some(program) = &arguments.beside {
+        let (cluster, side) = start("the peer", program.clone(), &arguments).await?;
+        beside = Some(cluster);
+        sides.push(side);
+    }
     let moto = match moto::installed() {
+        _ if beside.is_some() => None,
         Some(version) => Some(Moto::start(version).await?),
         None => {
             println!("moto's server isn't installed here (pip install 'moto[server]'): no comparison");
@@ -149,6 +166,9 @@ async fn main() -> Result<()> {
     }
     if let Some(moto) = moto {
         moto.finish()?;
+    }
+    if let Some(beside) = beside {
+        beside.finish().await?;
     }
     cluster.finish().await
 }
