@@ -33,6 +33,14 @@ impl AnyMessage<'_> {
         binary::encode(self.0, &mut bytes);
         bytes
     }
+
+    /// Its JSON form.
+    ///
+    /// # Errors
+    /// It has a number that its enum doesn't have, or a document that isn't a JSON object.
+    pub fn to_json(self) -> serde_json::Result<Vec<u8>> {
+        write::to_json(self.0)
+    }
 }
 
 impl Serialize for AnyMessage<'_> {

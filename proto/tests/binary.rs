@@ -18,6 +18,7 @@ fn echo<M: Message + Tabled + Default>(bytes: &[u8]) -> Option<Vec<u8>> {
     assert_eq!(untyped.as_blank().merge(bytes).is_ok(), typed.is_some());
     let (written, typed) = (untyped.as_any().encode_to_vec(), typed?);
     assert_eq!((typed.encode_to_vec(), typed.encoded_len()), (written.clone(), written.len()));
+    assert_eq!(typed.as_any().to_json().ok(), serde_json::to_vec(&typed.as_any()).ok());
     Some(written)
 }
 

@@ -19,7 +19,7 @@ impl Dice {
     }
 
     fn text(&mut self) -> String {
-        self.pick(&["", "a", "é"]).repeat(self.pick(&[1, 1, 200]))
+        self.pick(&["", "a", "é", "\"", "\\", "\u{1f}", " "]).repeat(self.pick(&[1, 1, 200]))
     }
 
     pub(crate) fn message(&mut self, kind: &MessageDescriptor) -> DynamicMessage {

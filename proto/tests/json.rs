@@ -1,6 +1,7 @@
 //! The JSON form of ECS shapes: spellings, times, presence, nulls.
 #![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
+use drydock_proto::Tabled as _;
 use drydock_proto::ecs::{
     KeyValuePair, LaunchType, LoadBalancerList, LogDriver, RegisterTaskDefinitionRequest, Service, TaskStopCode,
     UpdateServiceRequest,
@@ -59,6 +60,7 @@ fn empty_lists_and_maps_come_back_as_they_were_given() {
     assert_eq!(read.container_definitions.len(), 2);
     let kept = RegisterTaskDefinitionRequest::decode(&*read.encode_to_vec()).unwrap();
     assert_eq!(serde_json::to_value(&kept).unwrap(), text);
+    assert_eq!(kept.as_any().to_json().unwrap(), serde_json::to_vec(&kept).unwrap());
     // In the order of the members, and with no more than they take.
     let short: RegisterTaskDefinitionRequest = serde_json::from_str(r#"{"tags":[],"family":"f"}"#).unwrap();
     assert_eq!(serde_json::to_string(&short).unwrap(), r#"{"family":"f","tags":[]}"#);

@@ -1,6 +1,6 @@
 //! ARNs and ids as ECS forms them (rule 2.1): `arn:aws:ecs:<region>:<account>:<kind>/<path>`.
 
-use std::fmt;
+use std::fmt::{self, Write as _};
 
 use drydock_policy::Arn;
 
@@ -96,12 +96,22 @@ impl Scope {
     pub fn arn(&self, resource: Resource) -> EcsArn {
         EcsArn { scope: self.clone(), resource }
     }
+
+    /// The text of that ARN. A response can have hundreds, so this neither copies the scope nor lets the text grow step by step.
+    #[must_use]
+    pub fn arn_text(&self, resource: &Resource) -> String {
+        const USUAL_BYTES: usize = 128;
+        let mut text = String::with_capacity(USUAL_BYTES);
+        text.extend(["arn:", partition(&self.region), ":ecs:", &self.region, ":", &self.account, ":"]);
+        // Writing to a string can't fail.
+        let _ = write!(text, "{resource}");
+        text
+    }
 }
 
 impl fmt::Display for EcsArn {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Scope { region, account } = &self.scope;
-        write!(out, "arn:{}:ecs:{region}:{account}:{}", partition(region), self.resource)
+        out.write_str(&self.scope.arn_text(&self.resource))
     }
 }
 

@@ -28,14 +28,23 @@ pub fn hash(seed: u128, ordinal: u32) -> u128 {
 /// 32 hexadecimal digits: ids of tasks and of container instances.
 #[must_use]
 pub fn hex32(seed: u128, ordinal: u32) -> String {
-    format!("{:032x}", hash(seed, ordinal))
+    digits(hash(seed, ordinal))
+}
+
+/// The same text as `{:032x}` gives, which is slow for 128 bits. A description of tasks has several such ids for each task.
+#[must_use]
+pub fn digits(bits: u128) -> String {
+    hex(&bits.to_be_bytes())
 }
 
 /// Bytes as hexadecimal digits in lower case.
 #[must_use]
 pub fn hex(bytes: &[u8]) -> String {
-    let digits = bytes.iter().flat_map(|byte| [byte >> 4, byte & 15]);
-    digits.filter_map(|digit| char::from_digit(digit.into(), 16)).collect()
+    const DIGITS: &[u8; 16] = b"0123456789abcdef";
+    let pairs: Vec<[u8; 2]> =
+        bytes.iter().map(|byte| [byte >> 4, byte & 15].map(|half| DIGITS[usize::from(half)])).collect();
+    // The digits are ASCII.
+    String::from_utf8(pairs.into_flattened()).unwrap_or_default()
 }
 
 /// `xxxxxxxx-xxxx-4xxx-yxxx-xxxxxxxxxxxx`, shaped as a random UUID: ids of containers, attachments and events.
@@ -49,12 +58,8 @@ pub fn uuid(seed: u128, ordinal: u32) -> String {
 /// Any 128 bits in the form of a UUID.
 #[must_use]
 pub fn hyphenated(bits: u128) -> String {
-    let mut text = String::with_capacity(36);
-    for (at, byte) in bits.to_be_bytes().into_iter().enumerate() {
-        text.extend(matches!(at, 4 | 6 | 8 | 10).then_some('-'));
-        text.extend([byte >> 4, byte & 15].into_iter().filter_map(|digit| char::from_digit(digit.into(), 16)));
-    }
-    text
+    let text = digits(bits);
+    [&text[..8], &text[8..12], &text[12..16], &text[16..20], &text[20..]].join("-")
 }
 
 /// A number of 19 or 20 digits: what follows `ecs-svc/` in a deployment's id, and the id of a service revision.

@@ -183,7 +183,7 @@ macro_rules! operations {
             /// # Errors
             /// A number that its enum doesn't have: a defect of ours.
             pub fn to_json(&self) -> Result<Vec<u8>, serde_json::Error> {
-                serde_json::to_vec(&self.as_any())
+                self.as_any().to_json()
             }
         }
 

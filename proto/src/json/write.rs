@@ -1,5 +1,7 @@
 //! Writes a message by its table: as JSON or whatever else serde writes, and for `Debug`.
 
+use std::borrow::Cow;
+use std::convert::Infallible;
 use std::fmt;
 
 use base64::Engine as _;
@@ -9,9 +11,19 @@ use serde::ser::{Error as _, Serialize, SerializeMap as _, SerializeSeq as _, Se
 use super::{spelling, time};
 use crate::shape::{Form, LIST, MAP, Shape, View};
 
+/// Most responses fit into this, so their buffer never grows.
+const USUAL_JSON_BYTES: usize = 1_024;
+
 /// Writes a message.
 pub fn write<S: Serializer>(view: View<'_>, out: S) -> Result<S::Ok, S::Error> {
     Written { view, form: Form::Plain, given: &[] }.serialize(out)
+}
+
+/// Returns the same bytes as `serde_json::to_vec`, in less time.
+pub(crate) fn to_json(view: View<'_>) -> serde_json::Result<Vec<u8>> {
+    let mut out = Vec::with_capacity(USUAL_JSON_BYTES);
+    append_json(&view, Form::Plain, &[], &mut out)?;
+    Ok(out)
 }
 
 /// Shows a message in tests and logs, with the members that it has.
@@ -29,17 +41,26 @@ struct Written<'a> {
 
 /// The notes about what is within a member or an item.
 fn within<'a>(given: &[&'a str], step: &str) -> Vec<&'a str> {
+    if given.is_empty() {
+        return Vec::new();
+    }
     given.iter().filter_map(|note| note.strip_prefix(step)?.strip_prefix('/')).collect()
 }
 
-/// The members that are written: not those that are absent, nor empty lists and maps that nobody gave.
-fn members<'a>(shape: &'a dyn Shape, given: &[&str]) -> Vec<(&'static str, View<'a>, Form)> {
+/// Visits the members that are written: not those that are absent, nor empty lists and maps that nobody gave.
+///
+/// The view is lent, because copying one that was only just returned stalls the processor.
+fn visit_members<'a, E>(
+    shape: &'a dyn Shape,
+    given: &[&str],
+    mut visit: impl FnMut(&'static str, &View<'a>, Form) -> Result<(), E>,
+) -> Result<(), E> {
     let table = shape.table();
-    let mut shown = Vec::with_capacity(table.names.len());
     for (at, (name, rule)) in table.names.iter().zip(table.rules).enumerate() {
         let was_given = |kind| given.iter().any(|note| note.strip_prefix(name) == Some(kind));
-        let view = match (shape.member(at).view(), rule.form) {
-            (View::Int32(0), Form::Enum(_)) if rule.always => View::Absent,
+        let view = shape.member(at).view();
+        let view = match (&view, rule.form) {
+            (View::Int32(0), Form::Enum(_)) if rule.always => &View::Absent,
             (view, _) => view,
         };
         let is_there = match view {
@@ -49,20 +70,85 @@ fn members<'a>(shape: &'a dyn Shape, given: &[&str]) -> Vec<(&'static str, View<
             _ => true,
         };
         if is_there || rule.always {
-            shown.push((*name, view, rule.form));
+            visit(name, view, rule.form)?;
         }
     }
+    Ok(())
+}
+
+fn members<'a>(shape: &'a dyn Shape, given: &[&str]) -> Vec<(&'static str, View<'a>, Form)> {
+    let mut shown = Vec::with_capacity(shape.table().names.len());
+    let Ok(()) = visit_members::<Infallible>(shape, given, |name, view, form| {
+        shown.push((name, *view, form));
+        Ok(())
+    });
     shown
+}
+
+/// The notes that apply to a structure's members.
+fn given_in<'a>(shape: &'a dyn Shape, given: &'a [&'a str]) -> Cow<'a, [&'a str]> {
+    match shape.given_empty() {
+        [] => Cow::Borrowed(given),
+        own => own.iter().map(String::as_str).collect(),
+    }
+}
+
+/// The notes that apply to a list's item.
+fn given_in_item<'a>(given: &[&'a str], at: usize) -> Vec<&'a str> {
+    if given.is_empty() { Vec::new() } else { within(given, &at.to_string()) }
+}
+
+/// Whether JSON has this text as it is. The fold has no early exit, so that the compiler can test many bytes at once.
+fn needs_no_escapes(text: &str) -> bool {
+    text.bytes().fold(true, |is_plain, byte| is_plain & (byte >= b' ') & (byte != b'"') & (byte != b'\\'))
+}
+
+fn append_quoted(text: &str, out: &mut Vec<u8>) {
+    out.push(b'"');
+    out.extend_from_slice(text.as_bytes());
+    out.push(b'"');
+}
+
+/// Most of a response is names and plain texts, which are copied here. `serde_json` writes all other values.
+fn append_json(view: &View<'_>, form: Form, given: &[&str], out: &mut Vec<u8>) -> serde_json::Result<()> {
+    match (view, form) {
+        (View::Text(text), Form::Plain | Form::UnlessEmpty) if needs_no_escapes(text) => append_quoted(text, out),
+        (View::Structure(shape), _) => {
+            let given = given_in(*shape, given);
+            out.push(b'{');
+            let start = out.len();
+            visit_members(*shape, &given, |name, view, form| {
+                if out.len() > start {
+                    out.push(b',');
+                }
+                append_quoted(name, out);
+                out.push(b':');
+                append_json(view, form, &within(&given, name), out)
+            })?;
+            out.push(b'}');
+        }
+        (View::List(list), form) => {
+            out.push(b'[');
+            for at in 0..list.len() {
+                if at > 0 {
+                    out.push(b',');
+                }
+                append_json(&list.item(at).view(), form, &given_in_item(given, at), out)?;
+            }
+            out.push(b']');
+        }
+        _ => serde_json::to_writer(out, &Written { view: *view, form, given })?,
+    }
+    Ok(())
 }
 
 impl Written<'_> {
     fn structure<S: Serializer>(self, shape: &dyn Shape, out: S) -> Result<S::Ok, S::Error> {
-        let own: Vec<&str> = shape.given_empty().iter().map(String::as_str).collect();
-        let given = if own.is_empty() { self.given } else { &own };
-        let members = members(shape, given);
+        let given = given_in(shape, self.given);
+        let members = members(shape, &given);
         let mut out = out.serialize_struct(shape.table().name, members.len())?;
         for (name, view, form) in members {
-            out.serialize_field(name, &Written { view, form, given: &within(given, name) })?;
+            out.serialize_field(name, &Written { view, form, given: &within(&given, name) })?;
         }
         out.end()
     }
@@ -94,7 +180,7 @@ impl Serialize for Written<'_> {
             (View::List(list), form) => {
                 let mut out = out.serialize_seq(Some(list.len()))?;
                 for at in 0..list.len() {
-                    let given = if self.given.is_empty() { Vec::new() } else { within(self.given, &at.to_string()) };
+                    let given = given_in_item(self.given, at);
                     out.serialize_element(&Written { view: list.item(at).view(), form, given: &given })?;
                 }
                 out.end()

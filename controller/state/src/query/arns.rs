@@ -25,20 +25,20 @@ impl<'a> Arns<'a> {
         self.cluster
     }
 
-    fn of(&self, resource: Resource) -> String {
-        self.scope.arn(resource).to_string()
+    fn of(&self, resource: &Resource) -> String {
+        self.scope.arn_text(resource)
     }
 
     /// The cluster's own.
     #[must_use]
     pub fn cluster(&self) -> String {
-        self.of(Resource::Cluster(self.cluster.to_owned()))
+        self.of(&Resource::Cluster(self.cluster.to_owned()))
     }
 
     /// A task's.
     #[must_use]
     pub fn task(&self, key: TaskKey) -> String {
-        self.of(Resource::Task(self.cluster.to_owned(), key.to_string()))
+        self.of(&Resource::Task(self.cluster.to_owned(), ids::digits(key.id)))
     }
 
     /// That of a task's container, by its place in the task definition: derived from the task's id, so that it needs no
@@ -46,44 +46,44 @@ impl<'a> Arns<'a> {
     #[must_use]
     pub fn container(&self, task: TaskKey, place: u32) -> String {
         let id = ids::uuid(task.id, place);
-        self.of(Resource::Container(self.cluster.to_owned(), task.to_string(), id))
+        self.of(&Resource::Container(self.cluster.to_owned(), ids::digits(task.id), id))
     }
 
     /// A container instance's.
     #[must_use]
     pub fn instance(&self, key: InstanceKey) -> String {
-        self.of(Resource::ContainerInstance(self.cluster.to_owned(), key.to_string()))
+        self.of(&Resource::ContainerInstance(self.cluster.to_owned(), ids::digits(key.id)))
     }
 
     /// A service's.
     #[must_use]
     pub fn service(&self, name: &str) -> String {
-        self.of(Resource::Service(self.cluster.to_owned(), name.to_owned()))
+        self.of(&Resource::Service(self.cluster.to_owned(), name.to_owned()))
     }
 
     /// A capacity provider's, which is of no cluster.
     #[must_use]
     pub fn capacity_provider(&self, name: &str) -> String {
-        self.of(Resource::CapacityProvider(name.to_owned()))
+        self.of(&Resource::CapacityProvider(name.to_owned()))
     }
 
     /// A ServiceDeployment's: ECS has other ids for them than those of `deployments[]`.
     #[must_use]
     pub fn deployment(&self, service: &str, id: u64) -> String {
         let id = ids::service_deployment_id(id.into(), 0);
-        self.of(Resource::ServiceDeployment(self.cluster.to_owned(), service.to_owned(), id))
+        self.of(&Resource::ServiceDeployment(self.cluster.to_owned(), service.to_owned(), id))
     }
 
     /// A task set's.
     #[must_use]
     pub fn task_set(&self, service: &str, id: u64) -> String {
-        self.of(Resource::TaskSet(self.cluster.to_owned(), service.to_owned(), id.to_string()))
+        self.of(&Resource::TaskSet(self.cluster.to_owned(), service.to_owned(), id.to_string()))
     }
 
     /// A ServiceRevision's.
     #[must_use]
     pub fn revision(&self, service: &str, id: u64) -> String {
-        self.of(Resource::ServiceRevision(self.cluster.to_owned(), service.to_owned(), id.to_string()))
+        self.of(&Resource::ServiceRevision(self.cluster.to_owned(), service.to_owned(), id.to_string()))
     }
 
     /// A task definition's.
@@ -103,5 +103,5 @@ pub(super) fn definition(scope: &Scope, key: &DefinitionKey) -> String {
             key.revision
         );
     }
-    scope.arn(Resource::TaskDefinition(key.family.to_string(), key.revision)).to_string()
+    scope.arn_text(&Resource::TaskDefinition(key.family.to_string(), key.revision))
 }
