@@ -14,11 +14,17 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::json;
 
+use super::pages::{self, Attempt};
+
 pub(super) type Result<T> = dynoxide::Result<T>;
 
 /// AWS's quotas for the values of a partition key and a sort key.
 const PARTITION_KEY_BYTES_MAX: usize = 2_048;
 const SORT_KEY_BYTES_MAX: usize = 1_024;
+
+/// The bytes that AWS reads for one page, and those of one unit of capacity in a consistent read.
+const PAGE_BYTES: f64 = 1_048_576.0;
+const READ_UNIT_BYTES: f64 = 4_096.0;
 
 /// A copy is never read after a crash, so nothing is synced. The cache has 8 MiB.
 const FILE_SETUP: &str = "PRAGMA journal_mode = MEMORY; PRAGMA synchronous = OFF; PRAGMA locking_mode = EXCLUSIVE; PRAGMA cache_size = -8192";
@@ -286,24 +292,54 @@ impl Database {
         })
     }
 
-    fn query(&self, request: actions::query::QueryRequest) -> Result<String> {
+    fn query(&self, body: &str) -> Result<String> {
+        let request: actions::query::QueryRequest = parse(body)?;
         // For `ALL_ATTRIBUTES`, the library's query fetches the items itself.
         let names_attributes = request.projection_expression.is_some() || request.attributes_to_get.is_some();
         let index = request.index_name.clone().filter(|_| names_attributes);
-        let table = request.table_name.clone();
-        self.with_whole_items(&table, index.as_deref(), || {
-            render(&finish(actions::query::execute(&self.storage, request))?)
-        })
+        let attempt = |rows| {
+            let mut request: actions::query::QueryRequest = parse(body)?;
+            request.limit = Some(rows);
+            let page = finish(actions::query::execute(&self.storage, request));
+            page.map(|page| Attempt { wants_more_rows: page.scanned_count == rows, page })
+        };
+        self.with_whole_items(&request.table_name, index.as_deref(), || render(&pages::read(request.limit, attempt)?))
     }
 
-    fn scan(&self, request: actions::scan::ScanRequest) -> Result<String> {
+    fn scan(&self, body: &str) -> Result<String> {
+        let request: actions::scan::ScanRequest = parse(body)?;
         let names_attributes = request.projection_expression.is_some() || request.attributes_to_get.is_some();
         let selects_all = request.select.as_deref() == Some("ALL_ATTRIBUTES");
         let index = request.index_name.clone().filter(|_| names_attributes || selects_all);
-        let table = request.table_name.clone();
-        self.with_whole_items(&table, index.as_deref(), || {
-            render(&finish(actions::scan::execute(&self.storage, request))?)
-        })
+        let attempt = |rows| {
+            let mut request: actions::scan::ScanRequest = parse(body)?;
+            request.limit = Some(rows);
+            let page = finish(actions::scan::execute(&self.storage, request));
+            page.map(|page| Attempt { wants_more_rows: page.scanned_count == rows, page })
+        };
+        self.with_whole_items(&request.table_name, index.as_deref(), || render(&pages::read(request.limit, attempt)?))
+    }
+
+    /// The library doesn't end the page of a statement at 1 MB. Only the consumed capacity tells how much it has read.
+    fn statement(&self, body: &str) -> Result<String> {
+        use actions::execute_statement::{ExecuteStatementRequest, execute};
+        let request: ExecuteStatementRequest = parse(body)?;
+        let hides_capacity = matches!(request.return_consumed_capacity.as_deref(), None | Some("NONE"));
+        let unit_bytes = if request.consistent_read == Some(true) { READ_UNIT_BYTES } else { 2.0 * READ_UNIT_BYTES };
+        let attempt = |rows| {
+            let mut request = ExecuteStatementRequest { limit: Some(rows), ..parse(body)? };
+            if hides_capacity {
+                request.return_consumed_capacity = Some("TOTAL".to_owned());
+            }
+            finish(execute(&self.storage, request)).map(|page| {
+                let is_full =
+                    page.consumed_capacity.as_ref().is_some_and(|used| used.capacity_units * unit_bytes > PAGE_BYTES);
+                Attempt { wants_more_rows: page.next_token.is_some() && !is_full, page }
+            })
+        };
+        let mut page = pages::read(request.limit, attempt)?;
+        page.consumed_capacity.take_if(|_| hides_capacity);
+        render(&page)
     }
 
     /// Only in this operation does the library add the key to a projection. Its GetItem therefore projects those items again.
@@ -399,13 +435,13 @@ impl Database {
             "GetItem" => render(&finish(actions::get_item::execute(storage, parse(body)?))?),
             "UpdateItem" => render(&finish(actions::update_item::execute(storage, parse(body)?))?),
             "DeleteItem" => render(&finish(actions::delete_item::execute(storage, parse(body)?))?),
-            "Query" => self.query(parse(body)?),
-            "Scan" => self.scan(parse(body)?),
+            "Query" => self.query(body),
+            "Scan" => self.scan(body),
             "BatchGetItem" => render(&finish(actions::batch_get_item::execute(storage, parse(body)?))?),
             "BatchWriteItem" => render(&finish(actions::batch_write_item::execute(storage, parse(body)?))?),
             "TransactGetItems" => self.transact_get(parse(body)?),
             "TransactWriteItems" => self.transact_write(parse(body)?),
-            "ExecuteStatement" => render(&finish(actions::execute_statement::execute(storage, parse(body)?))?),
+            "ExecuteStatement" => self.statement(body),
             "BatchExecuteStatement" => {
                 render(&finish(actions::batch_execute_statement::execute(storage, parse(body)?))?)
             }

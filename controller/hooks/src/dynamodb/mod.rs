@@ -6,6 +6,7 @@ mod copies;
 mod database;
 mod engine;
 mod locks;
+mod pages;
 mod partitions;
 mod plan;
 mod upgrade;
