@@ -24,6 +24,7 @@ use drydock_proto::ecs::{
 use drydock_proto::elasticloadbalancingv2::{TargetDescription, TargetHealthStateEnum};
 use drydock_words::address::target_groups;
 use futures_util::future::try_join_all;
+use tokio::sync::Notify;
 
 use super::health_lines;
 use super::replacement::Replacement;
@@ -239,11 +240,18 @@ pub(super) struct Services {
     locations: RefCell<Option<Vec<Location>>>,
     /// By the service's ARN.
     rollouts: RefCell<BTreeMap<String, Rc<Rollout>>>,
+    new_rollout: Notify,
 }
 
 impl Services {
     pub(super) fn new(context: Context) -> Self {
-        Self { context, start: SystemTime::now(), locations: RefCell::default(), rollouts: RefCell::default() }
+        Self {
+            context,
+            start: SystemTime::now(),
+            locations: RefCell::default(),
+            rollouts: RefCell::default(),
+            new_rollout: Notify::new(),
+        }
     }
 
     pub(super) fn set_deployed(&self, arns: &[String]) {
@@ -304,6 +312,7 @@ impl Services {
         self.rollouts
             .borrow_mut()
             .insert(arn, Rc::new(Rollout { service, replacement, old_tasks, start: Instant::now() }));
+        self.new_rollout.notify_one();
         Ok(())
     }
 
@@ -348,6 +357,9 @@ impl Services {
     /// Never returns.
     pub(super) async fn follow_rollouts(&self, console: &Console) {
         loop {
+            if !self.has_rollouts() {
+                self.new_rollout.notified().await;
+            }
             tokio::time::sleep(LOOK_PAUSE).await;
             let rollouts: Vec<_> = self.rollouts.borrow().values().cloned().collect();
             for rollout in rollouts {
