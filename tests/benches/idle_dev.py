@@ -32,6 +32,7 @@ class Usage:
 
     processes: int
     mib: float
+    data_mib: float
     milliseconds_a_second: float
 
 
@@ -51,10 +52,10 @@ def processor_seconds(processes: list[Path]) -> float:
     return sum(time.clock_gettime(~int(process.name) << 3 | 2) for process in processes)
 
 
-def proportional_mib(process: Path) -> float:
-    """Return the resident memory, with each shared page divided among the processes that have it."""
-    lines = (process / "smaps_rollup").read_text().splitlines()
-    return next(int(line.split()[1]) for line in lines if line.startswith("Pss:")) / 1024
+def proportional_mib(processes: list[Path], field: str) -> float:
+    """Add one kind of resident memory, with each shared page divided among the processes that have it."""
+    lines = [line for process in processes for line in (process / "smaps_rollup").read_text().splitlines()]
+    return sum(int(line.split()[1]) for line in lines if line.startswith(f"{field}:")) / 1024
 
 
 def measure(program: str, scratch: Path) -> Usage:
@@ -70,7 +71,8 @@ def measure(program: str, scratch: Path) -> Usage:
             before = processor_seconds(processes)
             time.sleep(IDLE_SECONDS)
             used = processor_seconds(processes) - before
-            return Usage(len(processes), sum(map(proportional_mib, processes)), used * 1000 / IDLE_SECONDS)
+            mib = proportional_mib(processes, "Pss")
+            return Usage(len(processes), mib, proportional_mib(processes, "Pss_Anon"), used * 1000 / IDLE_SECONDS)
     finally:
         subprocess.run([program, "down", "--volumes"], cwd=folder, stdout=sys.stderr, check=True)
 
@@ -90,6 +92,7 @@ def main(programs: list[str]) -> None:
                 rounds.append(measure(program, Path(scratch)))
     report("Processes", "processes", [[usage.processes for usage in rounds] for rounds in found])
     report("Memory", "MiB", [[usage.mib for usage in rounds] for rounds in found])
+    report("Memory without the program's file", "MiB", [[usage.data_mib for usage in rounds] for rounds in found])
     report("Processor time", "ms/s", [[usage.milliseconds_a_second for usage in rounds] for rounds in found])
 
 

@@ -85,6 +85,7 @@ impl Etcd {
             let mut command = Command::new("etcd");
             command
                 .env_clear()
+                .envs(std::env::var_os("PATH").map(|path| ("PATH", path)))
                 .arg(format!("--name=m{at}"))
                 .arg("--data-dir")
                 .arg(folder.path().join(format!("m{at}")));
