@@ -34,7 +34,8 @@ pub(super) fn write<S: Serializer>(time: &Timestamp, out: S) -> Result<S::Ok, S:
     match TIME_FORMAT.get() {
         TimeFormat::Iso8601 => out.serialize_str(&time.to_string()),
         TimeFormat::EpochSeconds => {
-            let millis = time.seconds * 1_000 + i64::from(time.nanos) / 1_000_000;
+            // Protobuf puts no bound on a time.
+            let millis = time.seconds.saturating_mul(1_000).saturating_add(i64::from(time.nanos) / 1_000_000);
             #[allow(clippy::cast_precision_loss, reason = "exact to the millisecond until the year 287396")]
             out.serialize_f64(millis as f64 / 1_000.0)
         }
