@@ -52,8 +52,12 @@ ENGINE_MODULES = {
     "targets",
 }
 PROGRAMS_WITH_PROCESSES = {"drydock-tests::suite", "drydock-cli::cli", "drydock-controller::controller"}
-# This test starts a cluster for each page at once, which would starve the tests on other engines.
-TESTS_ALONE = {"documents::every_command_of_the_other_pages_works"}
+TESTS_ALONE = {
+    # It starts a cluster for each page at once, which would starve the tests on other engines.
+    "documents::every_command_of_the_other_pages_works",
+    # It occupies every processor itself. With other tests on top, the shop's tasks can fail their health checks.
+    "laptops::one_port::twenty_saves_of_the_shop_on_a_busy_machine_lose_no_request",
+}
 # Each private engine may load more than a gigabyte of images. Further tests wait for a free engine.
 ENGINES_MAX = 8
 # run-test gives each slot of this group an engine.
