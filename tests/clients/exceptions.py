@@ -36,6 +36,7 @@ def run(recorder, service, outside, task, own):
     call("DeleteService", cluster="full", service="only", force=True)
     waiting = [{"capacityProvider": "mine", "weight": 1}]
     call("PutClusterCapacityProviders", cluster="full", capacityProviders=["mine", "FARGATE"], defaultCapacityProviderStrategy=[])
+    call("DescribeClusters", clusters=["full"], include=["ATTACHMENTS"])
     left = call("RunTask", cluster="full", taskDefinition="none", capacityProviderStrategy=waiting)["tasks"][0]["taskArn"]
     refused("DeleteCluster", "ClusterContainsTasksException", cluster="full")
     call("CreateService", cluster="full", serviceName="holder", taskDefinition="none", desiredCount=0, capacityProviderStrategy=waiting)
