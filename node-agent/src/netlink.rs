@@ -12,6 +12,15 @@ const REQUEST: u16 = 0x1;
 pub(crate) const ACKNOWLEDGE: u16 = 0x4;
 pub(crate) const REPLACE: u16 = 0x100;
 pub(crate) const CREATE: u16 = 0x400;
+const DUMP: u16 = 0x300;
+
+// The kinds of message that end a response.
+const ERROR: u16 = 2;
+const DONE: u16 = 3;
+
+const HEADER_BYTES: usize = 16;
+/// A dump is cut off after about this many objects, because a container decides how many there are.
+const DUMPED_MAX: usize = 2_048;
 
 /// The body of a message: a header and attributes, each padded to four bytes.
 #[derive(Default)]
@@ -87,20 +96,58 @@ pub(crate) fn open_with(protocol: Netlink, messages: &[u8], last: u32) -> io::Re
     }
 }
 
-/// Whether the message of that sequence is acknowledged among these answers.
-fn judge(mut answers: &[u8], last: u32) -> io::Result<bool> {
-    const ERROR: u16 = 2;
-    let word = |bytes: &[u8], at: usize| bytes.get(at..at + 4).and_then(|four| four.try_into().ok());
-    let mut done = false;
-    while let Some(length) = word(answers, 0).map(u32::from_ne_bytes) {
-        let kind = answers.get(4..6).and_then(|two| two.try_into().ok()).map(u16::from_ne_bytes);
-        let code = word(answers, 16).map(i32::from_ne_bytes).unwrap_or_default();
-        if kind == Some(ERROR) && code != 0 {
-            return Err(io::Error::from_raw_os_error(-code));
+/// Asks for a list of objects, and returns the body of each object's message.
+pub(crate) fn dump(protocol: Netlink, kind: u16, request: &[u8]) -> io::Result<Vec<Vec<u8>>> {
+    let socket = kernel::send_netlink(protocol, &message(kind, DUMP, 1, request))?;
+    let (mut buffer, mut bodies) = (vec![0_u8; 64 * 1_024], Vec::new());
+    while bodies.len() < DUMPED_MAX {
+        // The kernel writes the next part while it hands out this one, so there is never anything to wait for.
+        let (received, _) = recv(&socket, &mut buffer, RecvFlags::DONTWAIT)?;
+        for response in responses(buffer.get(..received).unwrap_or_default()) {
+            if matches!(response.kind, ERROR | DONE) {
+                return response.result().map(|()| bodies);
+            }
+            bodies.push(response.body.to_vec());
         }
-        done |= kind == Some(ERROR) && word(answers, 8).map(u32::from_ne_bytes) == Some(last);
-        let length = usize::try_from(length).unwrap_or(usize::MAX).max(16).next_multiple_of(4);
-        answers = answers.get(length..).unwrap_or_default();
+    }
+    Ok(bodies)
+}
+
+/// Whether the message of that sequence is acknowledged among these answers.
+fn judge(answers: &[u8], last: u32) -> io::Result<bool> {
+    let mut done = false;
+    for response in responses(answers).filter(|response| response.kind == ERROR) {
+        response.result()?;
+        done |= response.sequence == last;
     }
     Ok(done)
+}
+
+/// A message from the kernel.
+struct Response<'a> {
+    kind: u16,
+    sequence: u32,
+    body: &'a [u8],
+}
+
+impl Response<'_> {
+    /// The outcome in a message that ends a response.
+    fn result(&self) -> io::Result<()> {
+        match self.body.first_chunk().copied().map(i32::from_ne_bytes) {
+            None | Some(0) => Ok(()),
+            Some(code) => Err(io::Error::from_raw_os_error(code.saturating_neg())),
+        }
+    }
+}
+
+/// Splits a datagram into its messages. The last one is shorter than it says if the buffer was too small for it.
+fn responses(mut datagram: &[u8]) -> impl Iterator<Item = Response<'_>> {
+    std::iter::from_fn(move || {
+        let length = usize::try_from(u32::from_ne_bytes(*datagram.first_chunk()?)).ok()?.max(HEADER_BYTES);
+        let kind = u16::from_ne_bytes(*datagram.get(4..)?.first_chunk()?);
+        let sequence = u32::from_ne_bytes(*datagram.get(8..)?.first_chunk()?);
+        let body = datagram.get(HEADER_BYTES..length.min(datagram.len()))?;
+        datagram = datagram.get(length.next_multiple_of(4)..).unwrap_or_default();
+        Some(Response { kind, sequence, body })
+    })
 }

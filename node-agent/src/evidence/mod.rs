@@ -1,6 +1,7 @@
 //! What the agent and its helper observe of tasks. Events, such as a dropped packet, are noted when they happen. Conditions, such as open
 //! ports, are only read when the leader asks and before a container is stopped, so an idle agent does nothing.
 
+mod listeners;
 pub(crate) mod processes;
 mod profile;
 

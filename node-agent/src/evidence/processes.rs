@@ -3,15 +3,14 @@
 use std::collections::BTreeMap;
 use std::fs::{OpenOptions, read_dir, read_link};
 use std::io::{self, Read as _};
-use std::net::IpAddr;
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
 use drydock_proto::agent::observation::Fact;
-use drydock_proto::agent::{Listening, ListeningSocket, MemoryAtLimit};
+use drydock_proto::agent::{Listening, MemoryAtLimit};
 use serde::{Deserialize, Serialize};
 
-use super::{Witness, profile};
+use super::{Witness, listeners, profile};
 use crate::helper::Process;
 
 /// Bytes of a file that are read. The kernel lists listening sockets before all others.
@@ -70,11 +69,7 @@ pub(super) fn read(path: &Path) -> io::Result<String> {
 
 /// The namespace also has the sockets of the task's other containers, of the helper and of Docker, so each socket's holder is looked up.
 fn listening(first_process: &Path) -> io::Result<Listening> {
-    let ipv4 = read(&first_process.join("net/tcp"))?;
-    // A kernel without IPv6 lacks the file.
-    let ipv6 = read(&first_process.join("net/tcp6")).unwrap_or_default();
-    let by_link: BTreeMap<PathBuf, ListeningSocket> =
-        ipv4.lines().chain(ipv6.lines()).filter_map(parse_socket).collect();
+    let by_link = listeners::of(first_process)?;
     let mounts = read_link(first_process.join("ns/mnt"))?;
     let processes = read_dir(first_process.join("root/proc"))?.flatten().map(|entry| entry.path());
     let mut held = BTreeMap::new();
@@ -88,34 +83,6 @@ fn listening(first_process: &Path) -> io::Result<Listening> {
         }
     }
     Ok(Listening { sockets: held.into_values().take(SOCKETS_MAX).collect() })
-}
-
-/// A listening socket of /proc/net/tcp, with the target of the links to it.
-fn parse_socket(line: &str) -> Option<(PathBuf, ListeningSocket)> {
-    const LISTEN: &str = "0A";
-    let columns: Vec<&str> = line.split_whitespace().collect();
-    let [_, local, _, LISTEN, _, _, _, uid, _, inode, ..] = columns[..] else { return None };
-    let (address, port) = local.split_once(':')?;
-    let uid = uid.parse().ok()?;
-    let socket = ListeningSocket {
-        address: parse_address(address)?.to_canonical().to_string(),
-        port: u32::from_str_radix(port, 16).ok()?,
-        uid,
-        is_privileged: uid == 0,
-    };
-    Some((format!("socket:[{inode}]").into(), socket))
-}
-
-/// The kernel prints an address as words of 32 bits in the machine's byte order.
-fn parse_address(hex: &str) -> Option<IpAddr> {
-    let mut bytes = Vec::new();
-    for start in (0..hex.len()).step_by(8) {
-        bytes.extend(u32::from_str_radix(hex.get(start..start + 8)?, 16).ok()?.to_ne_bytes());
-    }
-    match <[u8; 4]>::try_from(bytes) {
-        Ok(ipv4) => Some(ipv4.into()),
-        Err(bytes) => <[u8; 16]>::try_from(bytes).ok().map(IpAddr::from),
-    }
 }
 
 fn may_bind_low_ports(process: &Path) -> bool {

@@ -10,7 +10,7 @@ use std::os::unix::net::{SocketAddr, UnixListener};
 use std::path::Path;
 
 use rustix::fs::{CWD, FileType, MemfdFlags, Mode, OFlags, ResolveFlags};
-use rustix::net::netlink::{NETFILTER, SocketAddrNetlink};
+use rustix::net::netlink::{NETFILTER, SOCK_DIAG, SocketAddrNetlink};
 use rustix::net::{AddressFamily, RecvFlags, SendFlags, SocketFlags, SocketType, sockopt};
 use rustix::process::{Pid, PidfdFlags};
 use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
@@ -27,7 +27,11 @@ pub(crate) fn enter_network(namespace: &File) -> io::Result<()> {
 
 /// Sends requests on a new socket, and returns that socket with the responses in it.
 pub(crate) fn send_netlink(part: Netlink, messages: &[u8]) -> io::Result<OwnedFd> {
-    let protocol = (part == Netlink::Netfilter).then_some(NETFILTER);
+    let protocol = match part {
+        Netlink::Routing => None,
+        Netlink::Netfilter => Some(NETFILTER),
+        Netlink::Sockets => Some(SOCK_DIAG),
+    };
     let socket = rustix::net::socket_with(AddressFamily::NETLINK, SocketType::RAW, SocketFlags::CLOEXEC, protocol)?;
     // The kernel counts more than the bytes themselves.
     let room = messages.len().saturating_mul(2).max(64 * 1_024);

@@ -16,4 +16,5 @@ pub(crate) use linux::*;
 pub(crate) enum Netlink {
     Routing,
     Netfilter,
+    Sockets,
 }
