@@ -13,6 +13,7 @@ use drydock_client::client::Kind;
 use drydock_client::context::Context;
 use drydock_client::failure::Failure;
 use drydock_commands::logs;
+use drydock_local::up::activity::Activity as ClusterActivity;
 use drydock_local::up::console::Console;
 use drydock_local::up::warnings::Warnings;
 use drydock_project::plan::{Plan, Stack};
@@ -180,8 +181,13 @@ impl Session {
 
     async fn follow_findings(&self) -> Result<(), Failure> {
         let mut warnings = Warnings::default();
+        let mut cluster = ClusterActivity::default();
         loop {
             tokio::time::sleep(LOOK_PAUSE).await;
+            cluster.probe(&self.context.client).await;
+            if !cluster.take_turn() {
+                continue;
+            }
             match self.record.verify().await {
                 // Until the deployment has stored its facts, the cluster's checks take stand-ins for the stack's own resources.
                 Ok(()) if self.stack_turn.try_lock().is_err() => {

@@ -10,6 +10,7 @@ use bollard::Docker;
 use bollard::errors::Error::DockerResponseServerError;
 use drydock_client::failure::Failure;
 use drydock_local::projects::built_images::engine_failure;
+use drydock_local::up::activity::Activity;
 use drydock_proto::control::{LocalOverride, LocalRule};
 use drydock_proto::ecs::Task;
 
@@ -213,18 +214,19 @@ impl Versions {
         Ok(())
     }
 
-    async fn reconcile(&mut self, session: &Session, service: Service) -> Result<(), Failure> {
+    /// Returns whether the service is current.
+    async fn reconcile(&mut self, session: &Session, service: Service) -> Result<bool, Failure> {
         // A rollout may end during the comparison, which then lists the tasks that it has stopped.
         let was_rolling_out = session.services.is_rolling_out(&service);
         let comparison = self.compare(session, &service).await?;
         if was_rolling_out || session.services.is_rolling_out(&service) {
-            return Ok(());
+            return Ok(false);
         }
         let knowledge = self.of(&service);
         let retries = &mut knowledge.retries;
         if comparison.outdated_tasks.is_empty() {
             *retries = Retries::default();
-            return Ok(());
+            return Ok(true);
         }
         if comparison.failure_since(session.services.start).is_some() {
             // A deployment of the stack was an attempt too, and an immediate second one would hide its failure.
@@ -242,16 +244,25 @@ impl Versions {
             }
             Step::Wait => {}
         }
-        Ok(())
+        Ok(false)
     }
 }
 
 /// Never returns.
 pub(super) async fn follow(session: &Session) {
     let mut last_failure = None;
+    let mut cluster = Activity::default();
+    let mut is_settled = false;
     loop {
         tokio::time::sleep(COMPARISON_PAUSE).await;
-        let failure = reconcile_all(session).await.err().map(|failure| failure.to_string());
+        cluster.probe(&session.context.client).await;
+        // A comparison takes several calls for each service. New tasks and new builds both change the cluster's state.
+        if !cluster.take_turn() && is_settled {
+            continue;
+        }
+        let outcome = reconcile_all(session).await;
+        is_settled = matches!(outcome, Ok(true));
+        let failure = outcome.err().map(|failure| failure.to_string());
         if let Some(text) = failure.as_ref().filter(|_| failure != last_failure) {
             session.say(&format!("note: the tasks can't be compared with the current build for now: {text}"));
         }
@@ -259,15 +270,18 @@ pub(super) async fn follow(session: &Session) {
     }
 }
 
-async fn reconcile_all(session: &Session) -> Result<(), Failure> {
+/// Returns whether every service was compared and is current.
+async fn reconcile_all(session: &Session) -> Result<bool, Failure> {
+    let mut is_settled = true;
     for service in session.services.list(&session.record.get().await).await? {
         session.versions.lock().await.learn_health_checks(session, &service).await?;
         // The stack's tool may be waiting for a deployment of its own.
-        if let Ok(_turn) = session.stack_turn.try_lock() {
-            session.versions.lock().await.reconcile(session, service).await?;
-        }
+        is_settled &= match session.stack_turn.try_lock() {
+            Ok(_turn) => session.versions.lock().await.reconcile(session, service).await?,
+            Err(_) => false,
+        };
     }
-    Ok(())
+    Ok(is_settled)
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! Whether the cluster has changed lately. `up` asks its expensive questions mostly then, so an idle cluster stays idle.
+//! Whether the cluster has changed lately. `up` and `dev` ask their expensive questions mostly then, so an idle cluster stays idle.
 
 use std::time::{Duration, Instant};
 
@@ -15,7 +15,7 @@ const IDLE_AFTER: Duration = Duration::from_secs(40);
 
 /// The last change that was seen.
 #[derive(Debug, Default)]
-pub(super) struct Activity {
+pub struct Activity {
     index: Option<u64>,
     changed: Option<Instant>,
     asked: Option<Instant>,
@@ -23,7 +23,7 @@ pub(super) struct Activity {
 
 impl Activity {
     /// Whether the log has grown since the last probe. A probe without a response counts as a change.
-    pub(super) async fn probe(&mut self, client: &Client) -> bool {
+    pub async fn probe(&mut self, client: &Client) -> bool {
         let index = client.patient(PATIENCE).applied_index().await.ok().flatten();
         let has_changed = index.is_none() || index != self.index;
         if has_changed {
@@ -33,7 +33,7 @@ impl Activity {
     }
 
     /// Whether the questions are due. If so, they count as asked.
-    pub(super) fn take_turn(&mut self) -> bool {
+    pub fn take_turn(&mut self) -> bool {
         let is_due = self.is_recent() || self.asked.is_none_or(|asked| asked.elapsed() >= ASKED_ANYWAY);
         if is_due {
             self.asked = Some(Instant::now());

@@ -1,6 +1,6 @@
 //! `drydock up`: controllers and container instances on this machine, each a process of its own, under one supervisor.
 
-mod activity;
+pub mod activity;
 pub(crate) mod atomic_file;
 pub mod capacity;
 pub mod children;
