@@ -112,6 +112,20 @@ fn times_are_epoch_seconds_on_the_wire_and_iso_for_people() {
 }
 
 #[test]
+fn both_writers_agree_on_every_time() {
+    let edges = [i64::MIN, -1, 0, 1, 1_800_000_000, 253_402_300_799, 253_402_300_800, i64::MAX];
+    let nanos = (-2..1_002).map(|millis| millis * 1_000_000).chain([999_999, i32::MIN, i32::MAX]);
+    for (nanos, seconds) in nanos.flat_map(|nanos| edges.map(|seconds| (nanos, seconds))) {
+        let service = Service { created_at: Some(prost_types::Timestamp { seconds, nanos }), ..Service::default() };
+        let direct = String::from_utf8(service.as_any().to_json().unwrap()).unwrap();
+        assert_eq!(direct, serde_json::to_string(&service).unwrap());
+    }
+    let service = Service { created_at: Some(prost_types::Timestamp { seconds: 60, nanos: 0 }), ..Service::default() };
+    let for_people = with_times(TimeFormat::Iso8601, || service.as_any().to_json().unwrap());
+    assert!(String::from_utf8(for_people).unwrap().contains(r#""1970-01-01T00:01:00Z""#));
+}
+
+#[test]
 fn lists_that_ecs_always_shows_are_shown_empty() {
     let shown = serde_json::to_value(Service::default()).unwrap();
     assert_eq!(shown["events"], json!([]));

@@ -1,6 +1,6 @@
 //! ARNs and ids as ECS forms them (rule 2.1): `arn:aws:ecs:<region>:<account>:<kind>/<path>`.
 
-use std::fmt::{self, Write as _};
+use std::fmt;
 
 use drydock_policy::Arn;
 
@@ -103,9 +103,15 @@ impl Scope {
         const USUAL_BYTES: usize = 128;
         let mut text = String::with_capacity(USUAL_BYTES);
         text.extend(["arn:", partition(&self.region), ":ecs:", &self.region, ":", &self.account, ":"]);
-        // Writing to a string can't fail.
-        let _ = write!(text, "{resource}");
+        resource.append_to(&mut text);
         text
+    }
+
+    /// The last field of an ECS ARN of exactly this region and account.
+    #[must_use]
+    pub fn path_in<'a>(&self, text: &'a str) -> Option<&'a str> {
+        let arn = fields_of(text).filter(|arn| arn.region == self.region && arn.account == self.account)?;
+        Some(arn.resource)
     }
 }
 
@@ -115,20 +121,33 @@ impl fmt::Display for EcsArn {
     }
 }
 
+impl Resource {
+    fn append_to(&self, text: &mut String) {
+        let path: &[&str] = match self {
+            Self::Cluster(name) => &["cluster", name],
+            Self::CapacityProvider(name) => &["capacity-provider", name],
+            Self::ContainerInstance(cluster, id) => &["container-instance", cluster, id],
+            Self::Task(cluster, id) => &["task", cluster, id],
+            Self::Container(cluster, task, id) => &["container", cluster, task, id],
+            Self::Service(cluster, name) => &["service", cluster, name],
+            Self::ServiceDeployment(cluster, service, id) => &["service-deployment", cluster, service, id],
+            Self::ServiceRevision(cluster, service, id) => &["service-revision", cluster, service, id],
+            Self::TaskSet(cluster, service, id) => &["task-set", cluster, service, "ecs-svc", id],
+            Self::TaskDefinition(family, revision) => &["task-definition", &format!("{family}:{revision}")],
+        };
+        for part in path {
+            text.push_str(part);
+            text.push('/');
+        }
+        text.pop();
+    }
+}
+
 impl fmt::Display for Resource {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Cluster(name) => write!(out, "cluster/{name}"),
-            Self::CapacityProvider(name) => write!(out, "capacity-provider/{name}"),
-            Self::ContainerInstance(cluster, id) => write!(out, "container-instance/{cluster}/{id}"),
-            Self::Task(cluster, id) => write!(out, "task/{cluster}/{id}"),
-            Self::Container(cluster, task, id) => write!(out, "container/{cluster}/{task}/{id}"),
-            Self::Service(cluster, name) => write!(out, "service/{cluster}/{name}"),
-            Self::ServiceDeployment(cluster, service, id) => write!(out, "service-deployment/{cluster}/{service}/{id}"),
-            Self::ServiceRevision(cluster, service, id) => write!(out, "service-revision/{cluster}/{service}/{id}"),
-            Self::TaskSet(cluster, service, id) => write!(out, "task-set/{cluster}/{service}/ecs-svc/{id}"),
-            Self::TaskDefinition(family, revision) => write!(out, "task-definition/{family}:{revision}"),
-        }
+        let mut text = String::new();
+        self.append_to(&mut text);
+        out.write_str(&text)
     }
 }
 
@@ -140,8 +159,12 @@ impl std::str::FromStr for EcsArn {
     }
 }
 
+fn fields_of(text: &str) -> Option<Arn<'_>> {
+    Arn::parse(text).filter(|arn| arn.partition.starts_with("aws") && arn.service == "ecs")
+}
+
 fn parse(text: &str) -> Option<EcsArn> {
-    let arn = Arn::parse(text).filter(|arn| arn.partition.starts_with("aws") && arn.service == "ecs")?;
+    let arn = fields_of(text)?;
     let scope = Scope::of(&arn);
     let path: Vec<&str> = arn.resource.split('/').collect();
     if path.iter().any(|part| part.is_empty()) {
@@ -174,7 +197,7 @@ fn parse(text: &str) -> Option<EcsArn> {
 /// # Errors
 /// `InvalidParameterException`.
 pub fn check_scope(scope: &Scope, text: &str) -> Result<(), AwsError> {
-    let mut parts = text.split(':');
+    let mut parts = text.split([':']);
     if parts.next() != Some("arn") {
         return Ok(());
     }
@@ -248,6 +271,15 @@ mod tests {
         ] {
             let found = check_scope(&scope, text).err().map(|error| error.message).unwrap_or_default();
             assert_eq!(found, expected, "{text}");
+        }
+    }
+
+    #[test]
+    fn only_an_ecs_arn_of_the_same_scope_has_a_path_in_it() {
+        let scope = Scope { region: "r".to_owned(), account: "a".to_owned() };
+        assert_eq!(scope.path_in("arn:aws-cn:ecs:r:a:task/c/1"), Some("task/c/1"));
+        for other in ["arn:aws:ecs::a:task/c/1", "arn:aws:ecs:r:b:task/c/1", "arn:aws:s3:r:a:task/c/1", "task/c/1"] {
+            assert_eq!(scope.path_in(other), None, "{other}");
         }
     }
 

@@ -19,7 +19,8 @@ impl<'a> Arn<'a> {
     /// `None` if the text doesn't start with `arn:`, or has fewer than six fields.
     #[must_use]
     pub fn parse(text: &'a str) -> Option<Self> {
-        let mut fields = text.strip_prefix("arn:")?.splitn(5, ':');
+        // A set of characters is searched by a plain loop, which is quicker for such short fields.
+        let mut fields = text.strip_prefix("arn:")?.splitn(5, [':']);
         Some(Self {
             partition: fields.next()?,
             service: fields.next()?,

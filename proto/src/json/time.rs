@@ -33,13 +33,32 @@ pub fn with_times<T>(format: TimeFormat, write: impl FnOnce() -> T) -> T {
 pub(super) fn write<S: Serializer>(time: &Timestamp, out: S) -> Result<S::Ok, S::Error> {
     match TIME_FORMAT.get() {
         TimeFormat::Iso8601 => out.serialize_str(&time.to_string()),
-        TimeFormat::EpochSeconds => {
-            // Protobuf puts no bound on a time.
-            let millis = time.seconds.saturating_mul(1_000).saturating_add(i64::from(time.nanos) / 1_000_000);
+        TimeFormat::EpochSeconds =>
+        {
             #[allow(clippy::cast_precision_loss, reason = "exact to the millisecond until the year 287396")]
-            out.serialize_f64(millis as f64 / 1_000.0)
+            out.serialize_f64(millis(time) as f64 / 1_000.0)
         }
     }
+}
+
+/// Appends the JSON that [`write`] gives. Printing a usual time as two integers is several times as fast as printing a float.
+pub(super) fn append(time: &Timestamp, out: &mut Vec<u8>) -> serde_json::Result<()> {
+    let is_usual = TIME_FORMAT.get() == TimeFormat::EpochSeconds && time.seconds <= SECONDS_MAX;
+    let Some(millis) = u64::try_from(millis(time)).ok().filter(|_| is_usual) else {
+        return write(time, &mut serde_json::Serializer::new(out));
+    };
+    serde_json::to_writer(&mut *out, &(millis / 1_000))?;
+    let digits = [100, 10, 1].map(|unit| b'0' + (millis / unit % 10) as u8);
+    // A float has no trailing zeros, but at least one digit after its point.
+    let last = digits.iter().rposition(|digit| *digit != b'0').unwrap_or(0);
+    out.push(b'.');
+    out.extend_from_slice(&digits[..=last]);
+    Ok(())
+}
+
+/// Protobuf puts no bound on a time.
+fn millis(time: &Timestamp) -> i64 {
+    time.seconds.saturating_mul(1_000).saturating_add(i64::from(time.nanos) / 1_000_000)
 }
 
 /// Reads a time in either format.

@@ -109,10 +109,11 @@ fn append_quoted(text: &str, out: &mut Vec<u8>) {
     out.push(b'"');
 }
 
-/// Most of a response is names and plain texts, which are copied here. `serde_json` writes all other values.
+/// Most of a response is names, plain texts and times, which are written here. `serde_json` writes all other values.
 fn append_json(view: &View<'_>, form: Form, given: &[&str], out: &mut Vec<u8>) -> serde_json::Result<()> {
     match (view, form) {
         (View::Text(text), Form::Plain | Form::UnlessEmpty) if needs_no_escapes(text) => append_quoted(text, out),
+        (View::Time(moment), _) => time::append(moment, out)?,
         (View::Structure(shape), _) => {
             let given = given_in(*shape, given);
             out.push(b'{');
@@ -123,7 +124,11 @@ fn append_json(view: &View<'_>, form: Form, given: &[&str], out: &mut Vec<u8>) -
                 }
                 append_quoted(name, out);
                 out.push(b':');
-                append_json(view, form, &within(&given, name), out)
+                // Hardly any message has notes, and this runs for every member.
+                match given.is_empty() {
+                    true => append_json(view, form, &[], out),
+                    false => append_json(view, form, &within(&given, name), out),
+                }
             })?;
             out.push(b'}');
         }

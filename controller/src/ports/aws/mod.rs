@@ -42,6 +42,7 @@ use std::sync::Arc;
 use address::Address;
 use axum::body::Body;
 use axum::extract::{FromRef, Request, State};
+use axum::handler::Handler as _;
 use axum::http::request::Parts;
 use axum::http::{HeaderName, HeaderValue, Method, StatusCode, header};
 use axum::middleware::{Next, from_fn_with_state};
@@ -117,15 +118,17 @@ pub(crate) async fn serve(
         stop: stop.clone(),
     };
     let opening = connections::Opening { https, shared: core.shared_port.as_ref().map(|_| port.clone()) };
+    // axum clones a handler's state for each request, which is cheaper behind one pointer.
+    let state = Arc::new(port.clone());
     let router = suites::routes()
         .route("/metrics", get(figures))
         .route(session::PATH, get(session::open))
         .route(otlp::PATH, axum::routing::post(otlp::export))
         .merge(links::routes(&core))
         .route(drydock_dashboard::LOGIN_PATH, axum::routing::post(dashboard::log_in))
-        .fallback(any)
-        .with_state(port.clone())
-        .layer(from_fn_with_state(Arc::new(port), before_routes));
+        .fallback_service(any.with_state(Arc::clone(&state)))
+        .with_state(port)
+        .layer(from_fn_with_state(state, before_routes));
     let taken = |client| core.standstill.connected(&core.clock, client);
     connections::serve(router, listener, opening, bounds, held, stop, taken).await;
 }
@@ -201,7 +204,7 @@ async fn figures(State(core): State<Arc<Core>>, head: Parts) -> Response {
 }
 
 /// Every other request: a page of the dashboard, or one operation.
-async fn any(State(port): State<Port>, request: Request) -> Response {
+async fn any(State(port): State<Arc<Port>>, request: Request) -> Response {
     if let Some(asked) = dashboard::DashboardRequest::of(&request) {
         return Box::pin(dashboard::answer(&port, asked, request)).await;
     }

@@ -54,28 +54,20 @@ pub(super) fn cluster_to_describe<'a>(
 }
 
 /// The id in the last part of a text that names something of this cluster.
-fn id_in(
-    scope: &Scope,
-    cluster: &ClusterRow,
-    text: &str,
-    part: fn(Resource) -> Option<(String, String)>,
-) -> Option<u128> {
+fn id_in(scope: &Scope, cluster: &ClusterRow, text: &str, kind: &str) -> Option<u128> {
     let id = if is_arn(text) {
-        let (of, id) = part(resource(scope, text)?)?;
-        (*of == *cluster.name).then_some(id)?
+        let path = scope.path_in(text)?;
+        [kind, "/", &cluster.name, "/"].into_iter().try_fold(path, |rest, part| rest.strip_prefix(part))?
     } else {
-        text.to_owned()
+        text
     };
     let plain = id.len() == 32 && id.bytes().all(|digit| digit.is_ascii_digit() || (b'a'..=b'f').contains(&digit));
-    if plain { u128::from_str_radix(&id, 16).ok() } else { None }
+    if plain { u128::from_str_radix(id, 16).ok() } else { None }
 }
 
 /// A task by ARN or id.
 pub(super) fn task<'a>(state: &'a State, scope: &Scope, cluster: &ClusterRow, text: &str) -> Option<&'a Arc<TaskRow>> {
-    let id = id_in(scope, cluster, text, |resource| match resource {
-        Resource::Task(cluster, id) => Some((cluster, id)),
-        _ => None,
-    })?;
+    let id = id_in(scope, cluster, text, "task")?;
     state.task(TaskKey { cluster: cluster.id, id })
 }
 
@@ -86,10 +78,7 @@ pub(crate) fn instance<'a>(
     cluster: &ClusterRow,
     text: &str,
 ) -> Option<&'a Arc<InstanceRow>> {
-    let id = id_in(scope, cluster, text, |resource| match resource {
-        Resource::ContainerInstance(cluster, id) => Some((cluster, id)),
-        _ => None,
-    })?;
+    let id = id_in(scope, cluster, text, "container-instance")?;
     state.instance(InstanceKey { cluster: cluster.id, id }).filter(|row| row.is_container_instance())
 }
 

@@ -159,25 +159,25 @@ fn matches_desired(row: &TaskRow, desired: ecs::DesiredStatus) -> bool {
 pub(super) fn render(arns: Arns<'_>, row: &TaskRow, definition: Option<&DefinitionRow>) -> ecs::Task {
     let (launch, times) = (&row.launch, &row.times);
     let fargate = launch.launch_type == LaunchType::Fargate;
-    let text = |value: &Option<Box<str>>| value.as_ref().map(ToString::to_string);
+    let text = |value: &Option<Box<str>>| value.as_deref().map(str::to_owned);
     let at = |value: Option<u64>| value.map(time::timestamp);
     let instance = row.instance.filter(|_| !fargate);
     let mut task = ecs::Task {
         attachments: row.attachments.iter().map(attachment).chain(row.ebs_attachment()).collect(),
         attributes: attributes(definition),
-        availability_zone: row.availability_zone.as_ref().map(ToString::to_string),
-        capacity_provider_name: row.capacity_provider.as_ref().map(ToString::to_string),
+        availability_zone: row.availability_zone.as_deref().map(str::to_owned),
+        capacity_provider_name: row.capacity_provider.as_deref().map(str::to_owned),
         cluster_arn: Some(arns.cluster()),
         connectivity_at: at(times.connectivity_at),
         container_instance_arn: instance.map(|id| arns.instance(InstanceKey { cluster: row.key.cluster, id })),
         containers: containers(arns, row, definition),
         cpu: Some(launch.needs.cpu.to_string()),
         created_at: Some(time::timestamp(times.created_at)),
-        desired_status: Some(row.desired_status.to_string()),
+        desired_status: Some(row.desired_status.as_str().to_owned()),
         enable_execute_command: Some(launch.enable_execute_command),
         execution_stopped_at: at(times.execution_stopped_at),
-        group: Some(row.group.to_string()),
-        last_status: Some(row.last_status.to_string()),
+        group: Some(String::from(&*row.group)),
+        last_status: Some(row.last_status.as_str().to_owned()),
         memory: Some(launch.needs.memory_mib.to_string()),
         overrides: Some(overrides(row, definition)),
         platform_version: text(&launch.platform_version),
@@ -185,9 +185,9 @@ pub(super) fn render(arns: Arns<'_>, row: &TaskRow, definition: Option<&Definiti
         pull_started_at: at(times.pull_started_at),
         pull_stopped_at: at(times.pull_stopped_at),
         started_at: at(times.started_at),
-        started_by: row.started_by.as_ref().map(ToString::to_string),
+        started_by: row.started_by.as_deref().map(str::to_owned),
         stopped_at: at(times.stopped_at),
-        stopped_reason: row.stopped_reason.as_ref().map(ToString::to_string),
+        stopped_reason: row.stopped_reason.as_deref().cloned(),
         stopping_at: at(times.stopping_at),
         tags: tags(row, arns.cluster_name()),
         task_arn: Some(arns.task(row.key)),
@@ -318,8 +318,8 @@ pub(super) fn gpus(row: &TaskRow, definition: Option<&DefinitionRow>) -> Vec<Vec
 }
 
 fn fill(container: &mut ecs::Container, row: &ContainerRow) {
-    let text = |value: &Option<Box<str>>| value.as_ref().map(ToString::to_string);
-    container.last_status = Some(row.last_status.to_string());
+    let text = |value: &Option<Box<str>>| value.as_deref().map(str::to_owned);
+    container.last_status = Some(row.last_status.as_str().to_owned());
     container.exit_code = row.exit_code;
     container.reason = text(&row.reason);
     container.runtime_id = text(&row.runtime_id);
