@@ -6,7 +6,7 @@ use std::time::Duration;
 /// MiB of resident data from which on a controller has them. The program's text doesn't count, because it alone can exceed this.
 const LARGE_MIB: u64 = 32;
 /// Between two looks.
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const LOOK_EVERY: Duration = Duration::from_secs(4);
 
 /// Whether this process gets none from now on. Where the system doesn't take that, memory is all that is lost.
 pub(crate) fn refuse(refused: bool) {
