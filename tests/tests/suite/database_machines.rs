@@ -21,7 +21,7 @@ const WAIT_MAX: Duration = Duration::from_secs(600);
 const FILL: &str =
     "CREATE TABLE orders AS SELECT id, repeat(md5(id::text), 32) AS item FROM generate_series(1, 200000) id";
 const CHECKSUM: &str = "SELECT count(*), sum(hashtext(id || item)) FROM orders";
-/// A quarter of the dump. The allocator's caches and huge pages add up to about half of that, whatever the dump's size.
+/// A quarter of the dump. The allocator's caches take a part of that, whatever the dump's size.
 const GROWTH_KIB_MAX: u64 = 50 * 1_024;
 
 struct Site {
@@ -79,7 +79,9 @@ impl Site {
         });
         self.machines.write(machine, Path::new("controller.yaml"), &config.to_string())?;
         self.run(machine, "umask 077; printf %032d 1 | base64 >/etc/secrets.key")?;
-        let line = format!("'{}' controller --config controller.yaml", drydock_tests::binary().display());
+        // A controller switches to huge pages as it grows, and their padding would count as the dump's memory.
+        let program = drydock_tests::binary();
+        let line = format!("env MIMALLOC_ALLOW_THP=0 '{}' controller --config controller.yaml", program.display());
         self.spawn(machine, "controller", &line)
     }
 
