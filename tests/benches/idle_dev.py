@@ -1,6 +1,6 @@
-"""The memory and the processor time of Drydock's own processes under an idle `drydock dev`, beside another version of the program.
+"""The memory and the processor time of Drydock's own processes under an idle `drydock dev`, optionally beside another version.
 
-Usage: .ci/with-engine python3 tests/benches/idle_dev.py PROGRAM EARLIER_PROGRAM
+Usage: .ci/with-engine python3 tests/benches/idle_dev.py PROGRAM [EARLIER_PROGRAM]
 It needs the default ports, a static busybox, and root, to read the processes in containers.
 """
 
@@ -78,9 +78,10 @@ def measure(program: str, scratch: Path) -> Usage:
 
 
 def report(name: str, unit: str, rounds: list[list[float]]) -> None:
-    """Print both programs' medians."""
-    own, earlier = map(statistics.median, rounds)
-    sys.stdout.write(f"{name} of an idle dev: {own:.1f} {unit} beside {earlier:.1f} {unit}, or {own / earlier:.2f} times\n")
+    """Print each program's median."""
+    own, *others = map(statistics.median, rounds)
+    comparison = "".join(f" beside {other:.1f} {unit}, or {own / other:.2f} times" for other in others)
+    sys.stdout.write(f"{name} of an idle dev: {own:.1f} {unit}{comparison}\n")
 
 
 def main(programs: list[str]) -> None:
