@@ -1,4 +1,4 @@
-//! A dynoxide database that outlives no process. This is the only file that knows that library.
+//! A dynoxide database that outlives no process. Only this file and `statements` know that library.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -15,16 +15,13 @@ use serde::de::DeserializeOwned;
 use serde_json::json;
 
 use super::pages::{self, Attempt};
+use super::statements;
 
 pub(super) type Result<T> = dynoxide::Result<T>;
 
 /// AWS's quotas for the values of a partition key and a sort key.
 const PARTITION_KEY_BYTES_MAX: usize = 2_048;
 const SORT_KEY_BYTES_MAX: usize = 1_024;
-
-/// The bytes that AWS reads for one page, and those of one unit of capacity in a consistent read.
-const PAGE_BYTES: f64 = 1_048_576.0;
-const READ_UNIT_BYTES: f64 = 4_096.0;
 
 /// A copy is never read after a crash, so nothing is synced. The cache has 8 MiB.
 const FILE_SETUP: &str = "PRAGMA journal_mode = MEMORY; PRAGMA synchronous = OFF; PRAGMA locking_mode = EXCLUSIVE; PRAGMA cache_size = -8192";
@@ -49,7 +46,7 @@ pub(super) fn fault(message: &str) -> DynoxideError {
 }
 
 /// The library's functions are asynchronous only for its backend in browsers.
-fn finish<T>(call: impl Future<Output = Result<T>>) -> Result<T> {
+pub(super) fn finish<T>(call: impl Future<Output = Result<T>>) -> Result<T> {
     call.now_or_never().unwrap_or_else(|| Err(fault("the engine is waiting for something")))
 }
 
@@ -320,28 +317,6 @@ impl Database {
         self.with_whole_items(&request.table_name, index.as_deref(), || render(&pages::read(request.limit, attempt)?))
     }
 
-    /// The library doesn't end the page of a statement at 1 MB. Only the consumed capacity tells how much it has read.
-    fn statement(&self, body: &str) -> Result<String> {
-        use actions::execute_statement::{ExecuteStatementRequest, execute};
-        let request: ExecuteStatementRequest = parse(body)?;
-        let hides_capacity = matches!(request.return_consumed_capacity.as_deref(), None | Some("NONE"));
-        let unit_bytes = if request.consistent_read == Some(true) { READ_UNIT_BYTES } else { 2.0 * READ_UNIT_BYTES };
-        let attempt = |rows| {
-            let mut request = ExecuteStatementRequest { limit: Some(rows), ..parse(body)? };
-            if hides_capacity {
-                request.return_consumed_capacity = Some("TOTAL".to_owned());
-            }
-            finish(execute(&self.storage, request)).map(|page| {
-                let is_full =
-                    page.consumed_capacity.as_ref().is_some_and(|used| used.capacity_units * unit_bytes > PAGE_BYTES);
-                Attempt { wants_more_rows: page.next_token.is_some() && !is_full, page }
-            })
-        };
-        let mut page = pages::read(request.limit, attempt)?;
-        page.consumed_capacity.take_if(|_| hides_capacity);
-        render(&page)
-    }
-
     /// Only in this operation does the library add the key to a projection. Its GetItem therefore projects those items again.
     fn transact_get(&self, request: actions::transact_get_items::TransactGetItemsRequest) -> Result<String> {
         let as_single_read = |get: &actions::transact_get_items::TransactGet| {
@@ -441,7 +416,7 @@ impl Database {
             "BatchWriteItem" => render(&finish(actions::batch_write_item::execute(storage, parse(body)?))?),
             "TransactGetItems" => self.transact_get(parse(body)?),
             "TransactWriteItems" => self.transact_write(parse(body)?),
-            "ExecuteStatement" => self.statement(body),
+            "ExecuteStatement" => render(&statements::run(&self.storage, body)?),
             "BatchExecuteStatement" => {
                 render(&finish(actions::batch_execute_statement::execute(storage, parse(body)?))?)
             }

@@ -9,6 +9,7 @@ mod locks;
 mod pages;
 mod partitions;
 mod plan;
+mod statements;
 mod upgrade;
 mod worker;
 mod writes;

@@ -104,4 +104,30 @@ mod tests {
             assert_eq!(pages(&large, operation, request), [700, 700, 100], "{operation}");
         }
     }
+
+    #[test]
+    fn a_statement_with_few_results_has_them_on_its_first_page() {
+        let database = table(2_500);
+        let select = |condition: &str| json!({ "Statement": format!("SELECT * FROM orders WHERE {condition}") });
+        let pages = |request| pages(&database, "ExecuteStatement", request);
+        let mut lookup = select("pk IN ['a', 'b'] AND sk IN [3, 2400]");
+        assert_eq!(pages(lookup.clone()), [2]);
+        // A limit counts the evaluated items, here of two parts.
+        lookup["Limit"] = json!(2_000);
+        assert_eq!(pages(lookup), [1, 1]);
+        // Its token would be refused.
+        let mut with_list = select("missing <> ?");
+        with_list["Parameters"] = json!([{ "L": [] }]);
+        assert_eq!(pages(with_list), [2_500]);
+    }
+
+    #[test]
+    fn the_capacity_of_a_statement_covers_all_that_it_has_read() {
+        let request = json!({ "Statement": "SELECT * FROM orders WHERE sk = 1", "ReturnConsumedCapacity": "INDEXES" });
+        let page: Value = table(2_500).execute("ExecuteStatement", &request.to_string()).unwrap().parse().unwrap();
+        let used = &page["ConsumedCapacity"];
+        // 2,500 items of 1,112 bytes are 339.4 units of 8 KiB, and each of three parts is rounded up.
+        assert!((339.0..342.0).contains(&used["CapacityUnits"].as_f64().unwrap()), "{used}");
+        assert_eq!(used["Table"]["CapacityUnits"], used["CapacityUnits"]);
+    }
 }
