@@ -15,8 +15,8 @@ use super::console::Console;
 const ASK_EVERY: Duration = Duration::from_secs(2);
 /// A stack that is half applied lacks routes and policies, so a prediction is printed only once it has stood for this long.
 const SETTLING: Duration = Duration::from_secs(10);
-/// A failure that was absent from so many looks is printed again when it returns. A crash loop has shorter pauses.
-const FORGOTTEN_AFTER_LOOKS: u32 = 30;
+/// A failure that was absent for this long is printed again when it returns. A crash loop has shorter pauses.
+const FORGOTTEN_AFTER: Duration = Duration::from_secs(60);
 
 /// What is remembered between two looks.
 #[derive(Debug, Default)]
@@ -29,7 +29,7 @@ pub struct Warnings {
 #[derive(Debug)]
 struct Sighting {
     since: Instant,
-    missed_looks: u32,
+    last_seen: Instant,
     is_printed: bool,
 }
 
@@ -65,7 +65,6 @@ impl Warnings {
     }
 
     fn news(&mut self, findings: &[Finding], now: Instant) -> Vec<String> {
-        self.failures.values_mut().for_each(|sighting| sighting.missed_looks += 1);
         let mut lines = Vec::new();
         for finding in findings.iter().filter(|finding| is_failure(finding)) {
             let is_prediction = finding.verdict() == Verdict::WouldFailOnAws;
@@ -77,15 +76,15 @@ impl Warnings {
                 if is_prediction { &finding.cause } else { "" }
             );
             let sighting =
-                self.failures.entry(key).or_insert(Sighting { since: now, missed_looks: 0, is_printed: false });
-            sighting.missed_looks = 0;
+                self.failures.entry(key).or_insert(Sighting { since: now, last_seen: now, is_printed: false });
+            sighting.last_seen = now;
             if !sighting.is_printed && (!is_prediction || now >= sighting.since + SETTLING) {
                 sighting.is_printed = true;
                 lines.push(format!("{}: {}", label(finding.verdict()), in_short(finding)));
             }
         }
         self.failures.retain(|_, sighting| {
-            sighting.missed_looks == 0 || (sighting.is_printed && sighting.missed_looks < FORGOTTEN_AFTER_LOOKS)
+            sighting.last_seen == now || (sighting.is_printed && now < sighting.last_seen + FORGOTTEN_AFTER)
         });
         lines
     }
@@ -110,5 +109,7 @@ mod tests {
         assert!(look(&findings, 12).is_empty());
         assert!(matches!(&look(&findings, 22)[..], [line] if line.starts_with("would fail on AWS: ")));
         assert!(look(&findings, 60).is_empty());
+        assert!(look(&[], 120).is_empty());
+        assert!(matches!(&look(&findings, 122)[..], [line] if line.starts_with("failing here: ")));
     }
 }
