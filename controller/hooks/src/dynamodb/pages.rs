@@ -116,7 +116,7 @@ mod tests {
         lookup["Limit"] = json!(2_000);
         assert_eq!(pages(lookup), [1, 1]);
         // Its token would be refused.
-        let mut with_list = select("missing <> ?");
+        let mut with_list = select("sk >= 0 OR tags = ?");
         with_list["Parameters"] = json!([{ "L": [] }]);
         assert_eq!(pages(with_list), [2_500]);
     }
