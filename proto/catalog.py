@@ -164,6 +164,9 @@ RECORDED = {
     "codebuild": {"title": "CodeBuild", "model": ("codebuild", "2016-10-06")},
     "codepipeline": {"title": "CodePipeline", "model": ("codepipeline", "2015-07-09")},
     "firehose": {"title": "Firehose", "model": ("firehose", "2015-08-04")},
+    "opensearch": {"title": "OpenSearch Service", "model": ("opensearch", "2021-01-01")},
+    "ses": {"title": "SES", "model": ("ses", "2010-12-01")},
+    "sesv2": {"title": "SES v2", "model": ("sesv2", "2019-09-27")},
     "xray": {"title": "X-Ray", "model": ("xray", "2016-04-12")},
     "codestar-connections": {"title": "CodeStar Connections", "model": ("codestar-connections", "2019-12-01")},
 }

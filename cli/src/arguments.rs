@@ -8,7 +8,7 @@ use drydock_client::options::{Options, named};
 use drydock_client::output::help;
 use drydock_commands::{
     account, account_setting, attribute, audit, automation, capacity_provider, check, cluster, container_instance,
-    controller, daemon, database, discover, edge, events, exec, gateway, listener, load_balancer, logs, names,
+    controller, daemon, database, discover, edge, events, exec, gateway, listener, load_balancer, logs, mail, names,
     parameter, ps, run, secret, service, service_deployment, stack, target_group, task, task_definition, task_set,
     token, trust, user, volume,
 };
@@ -82,7 +82,7 @@ pub enum Command {
     Up(Box<up::Arguments>),
     /// Stops the cluster of this folder's project, or else that of `drydock up`. Its data is kept, unless you add --volumes.
     Down(up::down::Arguments),
-    /// Lists the services, standalone tasks, databases and functions, with their states and URLs.
+    /// Lists the services, standalone tasks, databases, functions and distributions, with their states and URLs.
     Ps(ps::Arguments),
     /// Replaces the tasks of the project's services, without an outage.
     Restart(lifecycle::Arguments),
@@ -204,6 +204,9 @@ pub enum Command {
     /// Lists RDS databases and ElastiCache caches, connects to them, and dumps their data.
     #[command(subcommand)]
     Database(database::Verb),
+    /// Shows the mail that applications have sent through SES, which Drydock holds instead of delivering it.
+    #[command(subcommand)]
+    Mail(mail::Verb),
     /// Lists scaling policies, alarms, rules, pipelines and other automation, and activates those created by an earlier release.
     #[command(subcommand)]
     Automation(automation::Verb),

@@ -174,6 +174,7 @@ async fn carry_out(context: Context, command: Command) -> Result<(), Failure> {
         Command::AccountSetting(verb) => drydock_commands::account_setting::run(&context, verb).await,
         Command::Names(verb) => drydock_commands::names::run(&context, verb).await,
         Command::Database(verb) => drydock_commands::database::run(&context, verb).await,
+        Command::Mail(verb) => drydock_commands::mail::run(&context, verb).await,
         Command::Stack(verb) => Box::pin(drydock_commands::stack::run(&context, verb)).await,
         Command::Automation(verb) => drydock_commands::automation::run(&context, verb).await,
         Command::Trust(verb) => drydock_commands::trust::run(&context, verb).await,

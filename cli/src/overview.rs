@@ -21,7 +21,7 @@ const DAILY: [(&str, &str); 11] = [
 
 /// All other commands, by the heading of their group.
 const GROUPS: [(&str, &str); 6] = [
-    ("More for a project", "stop start status events ci compose account"),
+    ("More for a project", "stop start status events mail ci compose account"),
     (
         "Services and tasks",
         "service service-deployment task task-definition task-set daemon cluster capacity-provider volume",

@@ -213,7 +213,13 @@ async fn without_another_cloud_its_services_are_refused_by_name() {
     let form = "Content-Type: application/x-www-form-urlencoded; charset=utf-8";
     for (first, headers, content, code, service) in [
         ("PUT /a", &[signed("s3express")][..], "application/xml", "<Error><Code>NotImplemented</Code>", "s3express"),
-        ("POST /", &[signed("ses"), form.to_owned()], "text/xml", "<Code>InvalidAction</Code>", "ses"),
+        (
+            "POST /",
+            &[signed("elasticbeanstalk"), form.to_owned()],
+            "text/xml",
+            "<Code>InvalidAction</Code>",
+            "elasticbeanstalk",
+        ),
         ("GET /v1/apis", &[signed("appsync")], "application/json", "{\"message\":", "appsync"),
         (
             "POST /",

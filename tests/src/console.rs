@@ -20,7 +20,10 @@ pub const PAGES_RUN: [&str; 14] = [
 ];
 
 /// Pages of docs/services whose first `sh` block that suite runs, all against one cluster. Later blocks use the resources of earlier ones.
-pub const PAGES_WITH_SNIPPETS: [&str; 32] = [
+pub const PAGES_WITH_SNIPPETS: [&str; 35] = [
+    "cloudfront",
+    "mail",
+    "opensearch",
     "express",
     "gateways",
     "managed-instances",

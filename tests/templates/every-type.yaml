@@ -492,6 +492,12 @@ Resources:
   Guarded: {Type: AWS::WAFv2::WebACLAssociation, Properties: {ResourceArn: !Ref Balancer, WebACLArn: !GetAtt Firewall.Arn}}
   Access: {Type: AWS::CloudFront::OriginAccessControl, Properties: {OriginAccessControlConfig: {Name: every, Description: !Ref Version, OriginAccessControlOriginType: s3, SigningBehavior: always, SigningProtocol: sigv4}}}
   Identity: {Type: AWS::CloudFront::CloudFrontOriginAccessIdentity, Properties: {CloudFrontOriginAccessIdentityConfig: {Comment: !Ref Version}}}
+  SearchDomain:
+    Type: AWS::OpenSearchService::Domain
+    Properties:
+      EngineVersion: OpenSearch_2.19
+      EBSOptions: {EBSEnabled: true, VolumeSize: 10}
+      Tags: [{Key: version, Value: !Ref Version}]
   Distribution:
     Type: AWS::CloudFront::Distribution
     Properties:

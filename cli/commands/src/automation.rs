@@ -31,15 +31,18 @@ pub enum Verb {
 pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
     let mut all = fetch(context).await?;
     let Verb::Activate { yes } = verb else { return show(context, &all) };
-    all.retain(|one| one["state"] == "RECORDED");
+    let is_waiting = |one: &Value| one["state"] == "RECORDED";
+    all.retain(is_waiting);
     show(context, &all)?;
     for batch in all.chunks(BATCH).filter(|_| yes) {
         // Newer kinds name an operation that earlier controllers lack, and that activates the older kinds too.
         let operation = batch.iter().find_map(|resource| resource["activatedBy"].as_str()).unwrap_or("Activate");
         tables::call(&context.client, Kind::Idempotent, "events", operation, &json!({ "resources": batch })).await?;
     }
+    let is_incomplete = yes && fetch(context).await?.iter().any(is_waiting);
     context.screen.note(match (all.is_empty(), yes) {
         (true, _) => "Nothing is waiting to be activated.",
+        (false, true) if is_incomplete => "Some resources are still waiting. `drydock automation list` says why.",
         (false, true) => "These resources are now active.",
         (false, false) => {
             "Nothing has changed. Delete the resources that shouldn't take effect, and then run this command with --yes."

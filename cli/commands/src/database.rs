@@ -24,7 +24,7 @@ const RESERVED_IN_URLS: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').
 /// The verbs of the command.
 #[derive(Debug, Subcommand)]
 pub enum Verb {
-    /// Lists the databases and caches of all regions, with the reason for any problem.
+    /// Lists the databases, caches and search domains of all regions, with the reason for any problem.
     List,
     /// Opens psql, the MySQL or MariaDB client, or the Redis or Valkey client. No password is needed.
     Connect {
@@ -89,6 +89,7 @@ struct Adoption {
 pub(super) struct Database {
     pub(super) name: String,
     pub(super) kind: String,
+    pub(super) arn: String,
     pub(super) region: String,
     engine: String,
     pub(super) status: String,
@@ -145,7 +146,7 @@ pub(super) async fn servers(context: &Context) -> Result<Vec<Database>, Failure>
     Ok(all)
 }
 
-fn parse<T: DeserializeOwned>(response: &Value) -> Result<T, Failure> {
+pub(super) fn parse<T: DeserializeOwned>(response: &Value) -> Result<T, Failure> {
     T::deserialize(response).map_err(|error| Failure::Other(format!("the controller's response is malformed: {error}")))
 }
 
@@ -175,9 +176,10 @@ pub fn describe_files_in(volumes: &Path) -> Option<String> {
         Err(error) => return Some(format!("{} may have the files of databases: {error}", volumes.display())),
     };
     let names = entries.flatten().filter_map(|entry| entry.file_name().into_string().ok());
-    let databases: Vec<String> = names.filter(|name| name.starts_with("rds-")).collect();
+    let (databases, others): (Vec<String>, Vec<String>) = names.partition(|name| name.starts_with("rds-"));
     if databases.is_empty() {
-        return None;
+        let domain = others.iter().find(|name| name.starts_with("opensearch-"))?;
+        return Some(format!("{} has {domain}, with the indexes of a search domain", volumes.display()));
     }
     Some(format!("{} has {}, which `drydock database adopt` can use", volumes.display(), databases.join(", ")))
 }
@@ -213,7 +215,7 @@ pub(super) async fn server(context: &Context, name: &str) -> Result<Option<Serve
         Err(failure) if failure.is_denial() => return Ok(None),
         listing => listing?.1,
     };
-    all.retain(|database| !database.is_snapshot() && database.is_meant(context, name));
+    all.retain(|database| !database.is_snapshot() && !database.is_search_domain() && database.is_meant(context, name));
     if all.is_empty() {
         return Ok(None);
     }
@@ -306,6 +308,10 @@ impl Database {
         Some(format!("{scheme}://{login}{address}{path}"))
     }
 
+    pub(super) fn is_search_domain(&self) -> bool {
+        self.kind == "DomainStatus"
+    }
+
     fn is_snapshot(&self) -> bool {
         self.kind.ends_with("Snapshot")
     }
@@ -324,6 +330,12 @@ impl Database {
     }
 
     async fn execute(self, context: &Context, command: &str, arguments: Vec<String>) -> Result<(), Failure> {
+        if self.is_search_domain() {
+            return Err(Failure::Other(format!(
+                "{} speaks HTTP, so it needs no client; `drydock ps` shows its URL",
+                self.name
+            )));
+        }
         let Self { name, status, problem, task, .. } = self;
         if self.engine == "memcached" {
             return Err(Failure::Other("the image of Memcached has no client; connect from a task instead".to_owned()));

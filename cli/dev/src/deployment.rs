@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use drydock_client::failure::Failure;
 use drydock_client::output::print;
-use drydock_commands::{check, run, service_traffic};
+use drydock_commands::{check, distributions, run, service_traffic};
 use drydock_local::projects::built_images;
 use drydock_project::plan::Stack;
 use drydock_proto::control::{CheckRequest, Finding};
@@ -278,6 +278,9 @@ impl<'a> Deployer<'a> {
         outside::review(self.session).await;
         let context = &self.session.context;
         let mut rows = Vec::new();
+        for distribution in distributions::all(context).await? {
+            rows.extend(distribution.urls.into_iter().map(|url| (format!("distribution {}", distribution.name), url)));
+        }
         for service in self.services().await? {
             match service_traffic::routes(&service.context, service.name()).await {
                 Ok(routes) => rows.extend(routes.into_iter().map(|route| (service.name().to_owned(), route.address))),

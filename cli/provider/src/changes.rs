@@ -13,6 +13,7 @@ use drydock_surroundings::{DOMAIN, is_placeholder};
 use prost::Message as _;
 use rmpv::Value;
 
+use crate::delays;
 use crate::journal::{self, Event};
 use crate::literals::{parents, restore};
 use crate::note::{Blame, Note};
@@ -24,16 +25,6 @@ use crate::protocol::{
 use crate::proxy::Instance;
 use crate::refusals::{Circumstances, Refusal};
 use crate::values::{decode, encode, fields, fields_mut, is_unknown, text, texts};
-
-/// The argument by which a stack asks for a wait, and the value that asks for none. Drydock waits for the services itself, and no machine
-/// starts during a check.
-fn needless_wait(type_name: &str) -> Option<(&'static str, Value)> {
-    match type_name {
-        "aws_autoscaling_group" => Some(("wait_for_capacity_timeout", "0".into())),
-        "aws_cloudfront_distribution" => Some(("wait_for_deployment", false.into())),
-        _ => None,
-    }
-}
 
 /// Whether a text looks like the id of a resource that a person can't have chosen.
 fn is_generated_id(text: &str) -> bool {
@@ -198,9 +189,8 @@ impl Instance {
         }
         let literals = &self.proxy.literals;
         let mut sent = literals.replaced(&planned).await;
-        if let Some((argument, none)) = needless_wait(&request.type_name) {
-            fields_mut(&mut sent).filter(|(name, _)| *name == argument).for_each(|(_, wait)| wait.clone_from(&none));
-        }
+        delays::skip_wait(&request.type_name, &mut sent);
+        request.private = delays::shortened(&request.type_name, &request.private).unwrap_or(request.private);
         request.planned = encode(&sent)?;
         request.prior = encode(&literals.replaced(&prior).await)?;
         request.config = encode(&literals.replaced(&decode(Some(&request.config))?).await)?;

@@ -4,6 +4,7 @@
 //! The proxy is a process of its own, and Terraform is its child. Both therefore finish and save the state if `drydock dev` is killed.
 
 mod changes;
+mod delays;
 mod journal;
 mod literals;
 mod lookups;

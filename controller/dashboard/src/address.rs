@@ -29,13 +29,15 @@ pub enum Screen {
     Builds,
     /// The recent traces, or one of them.
     Traces,
+    /// The mail that SES holds, or one message.
+    Mail,
     /// The resources of one category, such as queues.
     Resources(Category),
 }
 
 impl Screen {
     /// All of them.
-    pub const ALL: [Self; 18] = [
+    pub const ALL: [Self; 19] = [
         Self::Now,
         Self::Service,
         Self::Task,
@@ -54,6 +56,7 @@ impl Screen {
         Self::Resources(Category::Infrastructure),
         Self::Builds,
         Self::Traces,
+        Self::Mail,
     ];
 
     /// Its path: but for the first, one that no AWS service has.
@@ -69,6 +72,7 @@ impl Screen {
             Self::Fleet => "/_drydock/fleet",
             Self::Builds => "/_drydock/builds",
             Self::Traces => "/_drydock/traces",
+            Self::Mail => "/_drydock/mail",
             Self::Resources(Category::LoadBalancer) => "/_drydock/load-balancers",
             Self::Resources(Category::Database) => "/_drydock/databases",
             Self::Resources(Category::Queue) => "/_drydock/queues",
@@ -109,6 +113,8 @@ pub struct Address {
     pub task: String,
     /// A trace's id, in X-Ray's form or in OpenTelemetry's.
     pub trace: String,
+    /// The id of a held message.
+    pub mail: String,
     /// A container's name.
     pub container: String,
     /// `family:revision`.
@@ -144,6 +150,7 @@ impl Address {
                 }
                 "task" => address.task = value,
                 "trace" => address.trace = value.trim().to_owned(),
+                "mail" => address.mail = value,
                 "container" => address.container = value,
                 "revision" => address.revision = value,
                 "zone" => address.zone = value,
@@ -204,6 +211,7 @@ impl Address {
             ("deployment", &deployment),
             ("task", &self.task),
             ("trace", &self.trace),
+            ("mail", &self.mail),
             ("container", &self.container),
             ("revision", &self.revision),
             ("zone", &self.zone),

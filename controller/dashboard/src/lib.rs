@@ -23,7 +23,7 @@ pub mod screens;
 mod trouble;
 
 pub use address::{Address, Screen};
-pub use gather::{Explains, Function, Inventory, PageContext, Periods, empty_screens, gather};
+pub use gather::{Explains, Function, Inventory, PageContext, Periods, empty_screens, gather, held_mail};
 pub use page::{ASSETS, Beside, CONTENT_SECURITY_POLICY, LOGIN_PATH, Page, Refusal, View};
 pub use rollback::Obstacle;
 pub use trouble::Status;

@@ -84,3 +84,5 @@ pub const BUILD_TAIL_LINES: usize = 8;
 
 /// A running build whose command hasn't reported for so many milliseconds counts as interrupted.
 pub const BUILD_SILENCE_MS: u64 = 15_000;
+/// Messages in the list of mail. The filter finds older ones.
+pub const MAIL_MAX: usize = 100;

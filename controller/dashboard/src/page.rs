@@ -8,11 +8,11 @@ use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 use crate::address::{Address, Screen, within_region};
 use crate::logs::{Logs, Wish};
-use crate::screens::{builds, events, fleet, logs, now, resources, search, service, task, traces};
+use crate::screens::{builds, events, fleet, logs, mail, now, resources, search, service, task, traces};
 
 /// Nothing but our own files runs or is loaded, nothing inline, and nobody puts the page and its buttons into a frame.
 pub const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; \
-    connect-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'";
+    connect-src 'self'; frame-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'";
 
 const STYLE: &str = "/_drydock/dashboard.css";
 const SCRIPT: &str = "/_drydock/dashboard.js";
@@ -27,7 +27,7 @@ pub const ASSETS: [(&str, &str, &str); 3] = [
 
 /// What the keys do. The script finds most of them by `data-key`.
 const KEYS: [(&str, &str); 11] = [
-    ("n g z 0 e f i", "Overview, Logs, Traces, Builds, Events, Fleet, Infrastructure"),
+    ("n g z 0 1 e f i", "Overview, Logs, Traces, Builds, Mail, Events, Fleet, Infrastructure"),
     ("a y t q u w h m", "Load balancers, Gateways, Databases, Queues, Functions, Workflows, Schedules, Stacks"),
     ("s l v", "the service, its logs, its timeline"),
     ("/", "the filter"),
@@ -74,6 +74,8 @@ pub enum View {
     Builds,
     Traces(Vec<traces::Brief>),
     Trace(Box<traces::Trace>),
+    Mailbox(Vec<mail::Brief>),
+    Mail(Box<mail::Message>),
 }
 
 impl View {
@@ -87,7 +89,13 @@ impl View {
             Self::Logs(view) => view.sources(address).into_iter().map(|(_, wish)| wish).collect(),
             Self::Search(view) => view.sources(address).into_iter().map(|(_, wish)| wish).collect(),
             Self::Trace(view) => view.sources().into_iter().map(|(_, wish)| wish).collect(),
-            Self::Events(_) | Self::Fleet(_) | Self::Resources(_) | Self::Builds | Self::Traces(_) => Vec::new(),
+            Self::Events(_)
+            | Self::Fleet(_)
+            | Self::Resources(_)
+            | Self::Builds
+            | Self::Traces(_)
+            | Self::Mailbox(_)
+            | Self::Mail(_) => Vec::new(),
         }
     }
 
@@ -132,6 +140,8 @@ pub struct Beside {
     pub logs: Logs,
     /// What `drydock dev` has reported, and what is held.
     pub local: LocalActivities,
+    /// The number of messages that SES holds.
+    pub held_mail: usize,
     /// The screens that would show nothing.
     pub empty_screens: Vec<Screen>,
 }
@@ -169,6 +179,8 @@ impl Page {
             View::Builds => builds::render(&beside.local),
             View::Traces(briefs) => traces::list(briefs, address),
             View::Trace(view) => view.render(beside),
+            View::Mailbox(briefs) => mail::list(briefs, address),
+            View::Mail(message) => message.render(),
             View::Fleet(view) => view.render(address, &beside.usages),
         };
         let main = html! {
@@ -180,6 +192,7 @@ impl Page {
         };
         let has_content = |screen| match screen {
             Screen::Builds => builds::has_builds(&beside.local),
+            Screen::Mail => beside.held_mail > 0,
             _ => !beside.empty_screens.contains(&screen),
         };
         Self::framed(200, title, address, &main, &has_content)
@@ -231,6 +244,7 @@ impl Page {
             (Screen::Search, "Logs", "g"),
             (Screen::Traces, "Traces", "z"),
             (Screen::Builds, "Builds", "0"),
+            (Screen::Mail, "Mail", "1"),
             (Screen::Resources(Category::LoadBalancer), "Load balancers", "a"),
             (Screen::Resources(Category::Gateway), "Gateways", "y"),
             (Screen::Resources(Category::Database), "Databases", "t"),

@@ -186,7 +186,7 @@ fn an_address_keeps_its_filters_and_refuses_what_is_none() {
 #[test]
 fn every_command_of_a_page_is_for_its_region() {
     let has_commands = |screen: &Screen| {
-        !["queues", "functions", "workflows", "builds", "traces"].iter().any(|end| screen.path().ends_with(end))
+        !["queues", "functions", "workflows", "builds", "traces", "mail"].iter().any(|end| screen.path().ends_with(end))
     };
     for screen in Screen::ALL.into_iter().filter(has_commands) {
         let html = crate::views::page_in("eu-west-1", screen, "web").changing;

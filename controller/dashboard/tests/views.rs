@@ -305,6 +305,14 @@ pub(crate) fn activities(text: &str) -> LocalActivities {
     LocalActivities { activities: vec![activity], held: vec![held] }
 }
 
+pub(crate) fn mail(text: &str) -> drydock_dashboard::screens::mail::Message {
+    use drydock_dashboard::screens::mail::{Brief, Message};
+
+    let own = || text.to_owned();
+    let brief = Brief { id: own(), from: own(), to: vec![own()], subject: own(), ..Brief::default() };
+    Message { brief, text: Some(own()), html: Some(own()), attachments: vec![(own(), 1)], ..Message::default() }
+}
+
 /// The page of a screen, filtered by the text, with a line of it in each log.
 pub(crate) fn page(screen: Screen, text: &str) -> Page {
     page_in("", screen, text)
@@ -329,6 +337,7 @@ pub(crate) fn page_in(region: &str, screen: Screen, text: &str) -> Page {
             revisions: vec![text.to_owned()],
             deployments: vec![("2".to_owned(), text.to_owned())],
         })),
+        Screen::Mail => View::Mail(Box::new(mail(text))),
         Screen::Search => View::Search(Box::new(search(text))),
         Screen::Events => View::Events(Box::new(events(text))),
         Screen::Resources(category) => {

@@ -11,6 +11,7 @@ use drydock_discovery::api_targets;
 use drydock_elb::routing;
 use drydock_proto::control::{HeldTraffic, ServiceProblem};
 use drydock_proto::edge::{Table, Target};
+use drydock_words::warnings;
 
 use super::{Host, http, outbox};
 
@@ -102,11 +103,10 @@ pub fn list(controller: &dyn Host) -> Vec<HeldTraffic> {
 
 /// The warnings of `drydock status`, because a hold outlasts the command that began it.
 pub fn problems(controller: &dyn Host) -> Vec<ServiceProblem> {
-    let problem = |held| ServiceProblem {
-        kind: "held".to_owned(),
-        message: drydock_words::warnings::held(&held),
-        is_fault: false,
-        resource: None,
-    };
-    list(controller).into_iter().map(problem).collect()
+    let problem = |message| ServiceProblem { kind: "held".to_owned(), message, is_fault: false, resource: None };
+    let mut messages: Vec<String> = list(controller).iter().map(warnings::held).collect();
+    if crate::mail::count(&controller.view().now().state) > 0 {
+        messages.push(warnings::HELD_MAIL.to_owned());
+    }
+    messages.into_iter().map(problem).collect()
 }

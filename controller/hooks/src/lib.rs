@@ -13,6 +13,7 @@ mod codepipeline;
 mod databases;
 pub mod dynamodb;
 mod ec2;
+pub mod edges;
 pub mod elb;
 pub mod holds;
 mod hooks;
@@ -23,6 +24,7 @@ pub mod lambda;
 pub mod like_aws;
 pub mod limits;
 pub mod logs;
+pub mod mail;
 mod messaging;
 pub mod outbox;
 mod parameters;
@@ -72,7 +74,7 @@ impl Services {
         Self { traces: traces::Traces::new(traces), dynamodb: dynamodb::DynamoDb::new(data_folder), ..Self::default() }
     }
 
-    pub fn all(&self) -> [&dyn Hooks; 27] {
+    pub fn all(&self) -> [&dyn Hooks; 29] {
         [
             &self.certificates,
             &self.cloudwatch,
@@ -91,6 +93,8 @@ impl Services {
             &codepipeline::Pipelines,
             &databases::Databases,
             &ec2::Ec2,
+            &edges::frontends::Certified,
+            &edges::sign_in::PublicKeys,
             &elb::Ingress,
             &logs::firehose::Firehose,
             &messaging::FormerLinks,

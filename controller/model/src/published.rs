@@ -3,9 +3,10 @@
 mod places;
 
 use std::collections::BTreeMap;
+use std::collections::btree_map::Entry::Vacant;
 use std::net::{Ipv4Addr, SocketAddrV4};
 
-pub use places::translate_text;
+pub use places::{frontend_urls, translate_text};
 
 /// The AWS port's name, which means the same on the machine and in tasks.
 pub const AWS_HOST: &str = "aws.drydock.localhost";
@@ -19,7 +20,13 @@ pub const EXECUTE_API: &str = "execute-api";
 pub const LAMBDA_URL: &str = "lambda-url";
 /// The domain of Express services and of gateways' routes.
 pub const ECS: &str = "ecs";
-const DOMAINS: [&str; 4] = [ELB, EXECUTE_API, LAMBDA_URL, ECS];
+/// The domain of distributions.
+pub const CLOUDFRONT: &str = "cloudfront";
+/// The domain of OpenSearch's domains.
+pub const ES: &str = "es";
+const DOMAINS: [&str; 6] = [ELB, EXECUTE_API, LAMBDA_URL, ECS, CLOUDFRONT, ES];
+/// The AWS port adds this header to a distribution's request that has arrived without TLS, so that redirects keep the viewer's scheme.
+pub const PLAIN_HEADER: &str = "x-drydock-plain";
 const PATH_PREFIX: &str = "/_drydock/";
 
 /// The names that a certificate needs for [`AWS_HOST`], with a host prefix or a bucket.
@@ -156,7 +163,13 @@ pub struct Entry {
 impl Entry {
     /// A service's short name also takes plain HTTP, so that people need no root certificate. Its endpoint doesn't, as on AWS.
     fn takes_http(&self) -> bool {
-        !self.listener.is_tls || (self.domain == ECS && !self.name.contains('.'))
+        !self.listener.is_tls || self.is_distribution() || (self.domain == ECS && !self.name.contains('.'))
+    }
+
+    /// Whether the listener is that of a distribution.
+    #[must_use]
+    pub fn is_distribution(&self) -> bool {
+        self.domain == CLOUDFRONT
     }
 
     /// The listener's URL, without a final slash.
@@ -175,7 +188,7 @@ const fn usual_port(is_tls: bool) -> u16 {
 pub struct Directory {
     by_host: BTreeMap<String, Vec<Entry>>,
     by_arn: BTreeMap<String, Entry>,
-    /// The hosts in the domain [`ECS`], many of which share a listener.
+    /// The hosts in the domains [`ECS`], [`CLOUDFRONT`] and [`ES`], each of which leads to one listener whatever the port is.
     services: BTreeMap<String, Entry>,
 }
 
@@ -215,7 +228,18 @@ impl Directory {
         }
     }
 
-    /// Whether any host in the domain [`ECS`] leads to the listener with this ARN.
+    /// Adds a distribution or a search domain under each of its names, which may start with `*.`. The first name is in its URL. An
+    /// earlier frontend keeps a name that both have.
+    pub fn add_frontend(&mut self, domain: &'static str, names: &[&str], listener: &Listener) {
+        for name in names {
+            let entry = Entry { listener: listener.clone(), domain, name: (*name).to_owned(), is_default: true };
+            if let Vacant(place) = self.services.entry(format!("{name}.{domain}.localhost")) {
+                self.by_arn.entry(listener.arn.clone()).or_insert(place.insert(entry).clone());
+            }
+        }
+    }
+
+    /// Whether any host in the domain of a service or a frontend leads to the listener with this ARN.
     #[must_use]
     pub fn has_services(&self, arn: &str) -> bool {
         self.services.values().any(|entry| entry.listener.arn == arn)
@@ -230,8 +254,9 @@ impl Directory {
     /// The listener for a request. A port that no listener has is one under which the AWS port is published, and selects nothing.
     #[must_use]
     pub fn find(&self, host: &str, port: Option<u16>, is_tls: bool) -> Option<&Entry> {
-        if let Some(entry) = self.services.get(host) {
-            return (is_tls || entry.takes_http()).then_some(entry);
+        let by_wildcard = || self.services.get(&format!("*.{}", host.split_once('.')?.1));
+        if let Some(entry) = self.services.get(host).or_else(by_wildcard) {
+            return if is_tls { entry.listener.is_tls } else { entry.takes_http() }.then_some(entry);
         }
         let entries = self.by_host.get(host)?.iter().filter(|entry| entry.listener.is_tls == is_tls);
         let exact = entries.clone().find(|entry| Some(entry.listener.address.port()) == port);
@@ -254,6 +279,9 @@ impl Directory {
         }
         if let Some(entry) = self.services.get(&host).filter(|entry| is_tls || entry.takes_http()) {
             return Some(entry.url(reader) + target);
+        }
+        if let Some(label) = host.strip_suffix(".cloudfront.net") {
+            return Some(self.find(&format!("{label}.{CLOUDFRONT}.localhost"), None, false)?.url(reader) + target);
         }
         // Templates build a REST API's URL from AWS's domain.
         if let Some((id, _)) = host.strip_suffix(".amazonaws.com").and_then(|name| name.split_once(".execute-api.")) {
@@ -410,6 +438,21 @@ mod tests {
         ] {
             assert_eq!(translate_endpoint(text, &reader).as_deref(), expected, "{text}");
         }
+    }
+
+    #[test]
+    fn a_distribution_takes_plain_http_under_each_of_its_names() {
+        let mut directory = directory();
+        let listener = Listener { arn: "cdn".to_owned(), address: "127.31.0.9:443".parse().unwrap(), is_tls: true };
+        directory.add_frontend(CLOUDFRONT, &["d1", "shop.test", "*.cdn.test"], &listener);
+        for (name, is_found) in [("d1", true), ("shop.test", true), ("a.cdn.test", true), ("cdn.test", false)] {
+            let host = format!("{name}.cloudfront.localhost");
+            assert!(is_application_host(&host));
+            assert_eq!([false, true].map(|is_tls| directory.find(&host, None, is_tls).is_some()), [is_found; 2]);
+        }
+        let translate = |url| directory.translate(url, &Reader::Local(5_000));
+        assert_eq!(translate("https://d1.cloudfront.net/a").unwrap(), "http://d1.cloudfront.localhost:5000/a");
+        assert_eq!(translate("https://d2.cloudfront.net/a"), None);
     }
 
     #[test]

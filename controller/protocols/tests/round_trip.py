@@ -24,6 +24,7 @@ SERVICES = {
     "cloudwatch": ["query", "smithy-rpc-v2-cbor"], "ec2": ["ec2"],
     "efs": ["rest-json"], "scheduler": ["rest-json"], "lambda": ["rest-json"], "apigateway": ["rest-json"],
     "route53": ["rest-xml"], "cloudfront": ["rest-xml"],
+    "opensearch": ["rest-json"], "ses": ["query"], "sesv2": ["rest-json"],
 }
 # Structures inside each other: some shapes have themselves as members.
 DEPTH_MAX = 6

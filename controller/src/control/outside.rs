@@ -8,7 +8,7 @@ use drydock_check::network::outside::mentions;
 use drydock_check::{Account, Unreadable};
 use drydock_controller_hooks::host::caller::Caller;
 use drydock_controller_hooks::host::errors::ApiError;
-use drydock_controller_hooks::{holds, lambda, outbox};
+use drydock_controller_hooks::{holds, lambda, mail, outbox};
 use drydock_kit::Query;
 use drydock_proto::agent::observation::Fact;
 use drydock_proto::control::{
@@ -50,6 +50,7 @@ impl Core {
             logins.into_iter().take(ITEMS_MAX).map(|(registry, source)| RegistryLogin { registry, source }).collect();
         response.held = holds::list(self);
         response.held.truncate(ITEMS_MAX);
+        response.held_mail = mail::count(&self.view.now().state).try_into().unwrap_or(u32::MAX);
         Ok(response)
     }
 

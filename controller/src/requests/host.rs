@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use drydock_controller_hooks::host::answers::Answer;
-use drydock_controller_hooks::host::blobs::{BlobError, Kept};
+use drydock_controller_hooks::host::blobs::{BlobError, BlobStream, Kept};
 use drydock_controller_hooks::host::caller::Caller;
 use drydock_controller_hooks::host::clock::Clock;
 use drydock_controller_hooks::host::errors::ApiError;
@@ -24,7 +24,7 @@ use drydock_proto::raft::Measurements;
 use drydock_requests::Request;
 use drydock_state::command::SCHEMA;
 use drydock_state::{Command, InstanceKey, Outcome};
-use futures_util::TryStreamExt as _;
+use futures_util::StreamExt as _;
 use futures_util::future::join_all;
 
 use super::context::Freshness;
@@ -137,10 +137,8 @@ impl Host for Core {
         Self::confirm_blob(self, kept).await
     }
 
-    async fn load_blobs(&self, blobs: &[Blob]) -> Result<Vec<u8>, BlobError> {
-        let size = blobs.iter().map(|blob| blob.size).sum();
-        let parts: Vec<Bytes> = self.read_blobs(blobs, 0..size).await?.try_collect().await?;
-        Ok(parts.concat())
+    async fn stream_blobs(&self, blobs: &[Blob], range: std::ops::Range<u64>) -> Result<BlobStream, BlobError> {
+        Ok(self.read_blobs(blobs, range).await?.boxed())
     }
 
     async fn broadcast(&self, measurements: &Measurements) {

@@ -7,6 +7,10 @@ use drydock_proto::control::{
 
 use crate::findings::{self, Detail};
 
+/// The note of a cluster that has mail.
+pub const HELD_MAIL: &str =
+    "Mail that was sent through SES is held here. `drydock mail list` and the dashboard show it.";
+
 /// Says what is held, and how to release it.
 #[must_use]
 pub fn held(traffic: &HeldTraffic) -> String {

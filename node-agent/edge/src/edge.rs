@@ -4,6 +4,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 
 use arc_swap::{ArcSwap, ArcSwapOption};
+use drydock_routing::distribution::Cache;
 use drydock_routing::gateway::Usage;
 use drydock_routing::{Balancer, Routes};
 
@@ -34,6 +35,9 @@ pub(crate) struct Edge {
     /// Bytes of the requests that are being read for functions, or wait for them.
     pub(crate) event_bytes: Arc<AtomicUsize>,
     pub(crate) gateway_usage: Mutex<Usage>,
+    pub(crate) cache: Mutex<Cache>,
+    /// Bytes of the responses that are being copied for the cache.
+    pub(crate) copied_bytes: Arc<AtomicUsize>,
     pub(crate) authorizers: Authorizers,
     pub(crate) spans: Recorder,
     pub(crate) closures: Closures,
@@ -58,6 +62,8 @@ impl Edge {
             controller: ArcSwapOption::default(),
             event_bytes: Arc::default(),
             gateway_usage: Mutex::default(),
+            cache: Mutex::default(),
+            copied_bytes: Arc::default(),
             authorizers: Authorizers::default(),
             spans: Recorder::default(),
             closures: Closures::default(),

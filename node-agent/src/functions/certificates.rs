@@ -29,7 +29,7 @@ const BACKDATING: Duration = Duration::from_hours(24);
 const LIFETIME: Duration = Duration::from_hours(24 * 3_650);
 
 /// The public authorities of the machine or the image in which this process runs.
-pub(super) fn system_roots() -> Option<Vec<u8>> {
+pub(crate) fn system_roots() -> Option<Vec<u8>> {
     SYSTEM_BUNDLES.iter().find_map(|path| fs::read(path).ok())
 }
 

@@ -6,8 +6,9 @@ use std::str::FromStr as _;
 use std::time::Duration;
 
 use hmac::{Hmac, KeyInit as _, Mac as _};
-use p256::ecdsa::{DerSignature, SigningKey, VerifyingKey};
-use p256::pkcs8::{EncodePrivateKey as _, LineEnding};
+use p256::ecdsa::signature::Signer as _;
+use p256::ecdsa::{DerSignature, Signature, SigningKey, VerifyingKey};
+use p256::pkcs8::{EncodePrivateKey as _, EncodePublicKey as _, LineEnding};
 use sha2::Sha256;
 use x509_cert::builder::profile::BuilderProfile;
 use x509_cert::builder::{Builder as _, CertificateBuilder};
@@ -27,6 +28,8 @@ use x509_cert::spki::SubjectPublicKeyInfoRef;
 use x509_cert::time::{Time, Validity};
 use x509_cert::{SubjectPublicKeyInfo, TbsCertificate};
 
+/// The name of the key that signs tokens. The NUL keeps it apart from the names of certificates' keys.
+const TOKEN_KEY: &str = "tokens\0";
 /// Bytes of a seed.
 pub const SEED_BYTES: usize = 32;
 /// For so long the root is valid: nobody renews it.
@@ -112,6 +115,31 @@ impl Authority {
             .collect();
         let name = Name::from_str(&format!("CN=Drydock {id},O=Drydock")).map_err(unmade)?;
         Ok(Self { seed, key, name, since })
+    }
+
+    /// A symmetric key that follows from the seed and a purpose.
+    ///
+    /// # Errors
+    /// No key follows from them.
+    pub fn secret(&self, purpose: &str) -> Result<[u8; 32], Unmade> {
+        Ok(key_of(&self.seed, &format!("secret\0{purpose}"))?.to_bytes().into())
+    }
+
+    /// The ES256 signature of a JSON Web Token. Its key signs no certificate.
+    ///
+    /// # Errors
+    /// No key follows from the seed.
+    pub fn sign_token(&self, text: &[u8]) -> Result<Vec<u8>, Unmade> {
+        let signature: Signature = key_of(&self.seed, TOKEN_KEY)?.try_sign(text).map_err(unmade)?;
+        Ok(signature.to_bytes().to_vec())
+    }
+
+    /// The public key that verifies those signatures, in PEM.
+    ///
+    /// # Errors
+    /// No key follows from the seed.
+    pub fn token_key(&self) -> Result<String, Unmade> {
+        key_of(&self.seed, TOKEN_KEY)?.verifying_key().to_public_key_pem(LineEnding::LF).map_err(unmade)
     }
 
     /// Since when there is one, since 1970.

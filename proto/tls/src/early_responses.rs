@@ -115,10 +115,10 @@ async fn drain(mut body: Incoming) -> bool {
     false
 }
 
-/// A request's body, which its handler may drop at any point.
-#[derive(Debug)]
+/// A request's body, which its handler may drop at any point. The default is empty, for requests that a server makes up.
+#[derive(Debug, Default)]
 pub struct RequestBody {
-    /// `None` only while this is dropped.
+    /// A client's request has `None` only while this is dropped.
     body: Option<Incoming>,
     report: Option<oneshot::Sender<Remainder>>,
 }

@@ -50,6 +50,7 @@ mod file_systems;
 mod files;
 mod findings;
 mod fleets;
+mod fronts;
 mod full_disks;
 mod functions;
 mod grafana;

@@ -1,4 +1,4 @@
-//! `drydock ps`: the services, standalone tasks, databases and functions of all clusters and regions.
+//! `drydock ps`: the services, standalone tasks, databases, functions and distributions of all clusters and regions.
 
 pub mod rows;
 
@@ -16,6 +16,7 @@ use drydock_proto::control::{ListLocalProjectsRequest, ListenerPlace, LocalProje
 use drydock_proto::ecs::{DesiredStatus, ListServicesRequest, ListTasksRequest, Service, Task};
 use rows::Row;
 
+use super::distributions::{self, Distribution};
 use super::status::unless_deleted;
 use super::{daemon, database, edge, functions, places, service_traffic, task, task_definition};
 
@@ -60,8 +61,9 @@ async fn all_rows(context: &Context, arguments: &Arguments) -> Result<Vec<Row>, 
     }
     // These belong to no cluster.
     if !context.cluster_is_named {
-        rows.extend(optional(context, "databases", database_rows(context).await));
+        rows.extend(optional(context, "databases", details.database_rows(context).await));
         rows.extend(optional(context, "functions", details.function_rows(context).await));
+        rows.extend(optional(context, "distributions", distribution_rows(context).await));
     }
     Ok(rows)
 }
@@ -74,16 +76,16 @@ fn optional<T: Default>(context: &Context, part: &str, result: Result<T, Failure
     })
 }
 
-async fn database_rows(context: &Context) -> Result<Vec<Row>, Failure> {
-    let row = |database: database::Database| Row {
-        kind: if database.kind.starts_with("DB") { "database" } else { "cache" },
-        urls: Vec::from_iter(Some(database.endpoint).filter(|endpoint| !endpoint.is_empty())),
-        name: database.name,
-        state: database.status,
-        region: database.region,
+async fn distribution_rows(context: &Context) -> Result<Vec<Row>, Failure> {
+    let row = |Distribution { name, region, status, urls, .. }| Row {
+        name,
+        kind: "distribution",
+        state: status,
+        region,
+        urls,
         ..Row::default()
     };
-    Ok(database::servers(context).await?.into_iter().map(row).collect())
+    Ok(distributions::all(context).await?.into_iter().map(row).collect())
 }
 
 /// What is read once for all rows.
@@ -194,6 +196,19 @@ impl Details {
             ("memory", changes.values().any(|change| change.memory_mib.is_some())),
         ];
         kinds.into_iter().filter_map(|(kind, is_changed)| is_changed.then_some(kind)).collect()
+    }
+
+    async fn database_rows(&self, context: &Context) -> Result<Vec<Row>, Failure> {
+        let row = |database: database::Database| {
+            let (kind, urls) = if database.is_search_domain() {
+                ("search", published::frontend_urls(&database.arn, &[], &self.listeners))
+            } else {
+                let kind = if database.kind.starts_with("DB") { "database" } else { "cache" };
+                (kind, Vec::from_iter(Some(database.endpoint).filter(|endpoint| !endpoint.is_empty())))
+            };
+            Row { name: database.name, kind, state: database.status, region: database.region, urls, ..Row::default() }
+        };
+        Ok(database::servers(context).await?.into_iter().map(row).collect())
     }
 
     async fn function_rows(&self, context: &Context) -> Result<Vec<Row>, Failure> {

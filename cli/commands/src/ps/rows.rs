@@ -10,7 +10,7 @@ use serde::Serialize;
 #[serde(rename_all = "camelCase")]
 pub struct Row {
     pub(super) name: String,
-    /// `service`, `task`, `daemon`, `database`, `cache` or `function`.
+    /// `service`, `task`, `daemon`, `database`, `cache`, `search`, `function` or `distribution`.
     pub(super) kind: &'static str,
     pub(super) state: String,
     pub(super) region: String,

@@ -94,6 +94,7 @@ async fn show(session: &Session, request: DescribeOutsideRequest) -> Result<(), 
 
 fn lines(response: &DescribeOutsideResponse) -> Vec<String> {
     let mut lines: Vec<String> = response.held.iter().map(|held| format!("note: {}", warnings::held(held))).collect();
+    lines.extend((response.held_mail > 0).then(|| format!("note: {}", warnings::HELD_MAIL)));
     let mut places_by_host = BTreeMap::<&str, BTreeSet<String>>::new();
     for OutsideMention { host, owner, setting } in &response.mentions {
         places_by_host.entry(host).or_default().insert(format!("{owner} ({setting})"));

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use drydock_access::outside::validate;
+use drydock_access::outside::{validate, validate_users};
 use drydock_client::failure::Failure;
 use drydock_client::load::Source;
 use drydock_model::arn::is_region_name;
@@ -46,6 +46,7 @@ impl Reader<'_> {
         };
         self.add_stacks(&mut plan, only, project.stacks)?;
         plan.outside = self.outside(&project.outside)?;
+        plan.outside.policy.local_users = self.users(project.users)?;
         if self.purpose == Purpose::Check {
             return Ok(plan);
         }
@@ -81,6 +82,7 @@ impl Reader<'_> {
         let policy = OutsidePolicy {
             allowed_hosts: settings.allow.iter().map(|host| host.trim_end_matches('.').to_ascii_lowercase()).collect(),
             withholds_registry_logins: settings.registry_logins == shape::Switch::False,
+            ..OutsidePolicy::default()
         };
         validate(&policy).map_err(|error| self.wrong("outside.allow", &error.message))?;
         Ok(Outside {
@@ -88,6 +90,17 @@ impl Reader<'_> {
             withholds_terraform_logins: settings.terraform_logins == shape::Switch::False,
             withholds_package_logins: settings.package_logins == shape::Switch::False,
         })
+    }
+
+    /// The claims of each user, in JSON.
+    fn users(
+        &self,
+        users: BTreeMap<String, BTreeMap<String, serde_json::Value>>,
+    ) -> Result<BTreeMap<String, String>, Failure> {
+        let users =
+            users.into_iter().map(|(name, claims)| (name, serde_json::Value::from_iter(claims).to_string())).collect();
+        validate_users(&users).map_err(|error| self.wrong("users", &error.message))?;
+        Ok(users)
     }
 
     fn new_plan(&self, name: Option<String>) -> Plan {

@@ -22,6 +22,8 @@ pub(super) struct Project {
     pub services: BTreeMap<String, Service>,
     pub setup: Vec<Setup>,
     pub outside: Outside,
+    /// The claims of each user, by name.
+    pub users: BTreeMap<String, BTreeMap<String, serde_json::Value>>,
 }
 
 /// An item of `stacks`. The project repeats these fields, because a flattened struct would hide misspelled keys.

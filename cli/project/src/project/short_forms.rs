@@ -24,8 +24,10 @@ pub(super) fn parse(text: &str, shell: Shell<'_>) -> Result<Node, Complaint> {
 fn expand(node: &mut Node, path: &[&str], shell: Shell<'_>) -> Result<(), Complaint> {
     // An item of `stacks` has the same forms as a project's only stack.
     let path = path.strip_prefix(&["stacks", "-"]).filter(|rest| !rest.is_empty()).unwrap_or(path);
-    // Terraform's values keep their types.
-    if node.value == Value::Null || matches!(path, ["terraform" | "terragrunt", "variables", _] | ["values", _]) {
+    // Terraform's values and users' claims keep their types.
+    if node.value == Value::Null
+        || matches!(path, ["terraform" | "terragrunt", "variables", _] | ["values", _] | ["users", _, _])
+    {
         return Ok(());
     }
     if let Some(text) = node.value.scalar_text() {
@@ -41,7 +43,7 @@ fn expand(node: &mut Node, path: &[&str], shell: Shell<'_>) -> Result<(), Compla
         ["compose"] => put_in_object(node, "files"),
         ["images", _] => put_in_object(node, "build"),
         ["images", _, "secrets", _] => put_in_object(node, "file"),
-        ["images" | "values"]
+        ["images" | "values" | "users"]
         | ["images", _, "secrets" | "additional_contexts" | "labels"]
         | ["terraform" | "terragrunt" | "ecs", "variables"]
         | ["cloudformation", "parameters"]

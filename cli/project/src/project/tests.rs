@@ -261,6 +261,17 @@ fn a_project_allows_only_hosts_and_switches_each_kind_of_login() {
     assert!(read("{registry_logins: never}").unwrap_err().contains("false"));
 }
 
+#[test]
+fn a_users_claims_keep_their_types() {
+    let read = |users: &str| {
+        shop().plan(&format!("terraform: infra\nusers: {users}")).map(|plan| plan.outside.policy.local_users)
+    };
+    let users = read("{ann: {groups: [admins], verified: true}, bob: {}}").unwrap();
+    assert_eq!([&users["ann"], &users["bob"]], [r#"{"groups":["admins"],"verified":true}"#, "{}"]);
+    assert!(read("{ann: }").unwrap_err().contains("no value for ann"));
+    assert!(read("{'a b': {}}").unwrap_err().contains("A user's name"));
+}
+
 const STACKS: &str = r"account: 012345678901
 region: eu-west-1
 values: { var.count: 2, data.aws_vpc.main.id: vpc-1 }

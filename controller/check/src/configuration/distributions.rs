@@ -1,85 +1,36 @@
-//! CloudFront distributions that can't connect to the load balancer which is their origin. Drydock only stores distributions.
+//! Follows each behaviour of a CloudFront distribution to its origin, by the route that edges take. Distributions are global, so each
+//! region examines all of them, and reports on its own load balancers and buckets.
 
-use drydock_proto::elasticloadbalancingv2::{self as elb, Listener, LoadBalancer, ProtocolEnum};
+use drydock_kit::Premise;
+use drydock_proto::control::Respect;
+use drydock_proto::edge::{CacheBehavior, RequestValues};
+use drydock_proto::elasticloadbalancingv2::{self as elb, Listener, LoadBalancerSchemeEnum, ProtocolEnum};
+use drydock_services::cloudfront::compile;
+use drydock_services::cloudfront::configuration::{Distribution, Origin, OriginProtocol, ViewerProtocol};
+use drydock_services::cloudfront::origins::{self, Balancer, Bucket, BucketReader, Destination};
+use drydock_storage::buckets::{OutsideRead, Outsider, region_of};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 use crate::{Account, Consequence, Report, Rule, Unreadable, is_placeholder};
 
+const TYPE: &str = "AWS::CloudFront::Distribution";
+/// The only region whose certificates CloudFront takes.
+const CERTIFICATE_REGION: &str = "us-east-1";
+
 pub(super) const BAD_ORIGIN: Rule = Rule {
     name: "unreachable-origin",
-    meaning: "A CloudFront distribution needs a listener or a certificate that its load balancer lacks.",
+    meaning: "A CloudFront distribution can't connect to its load balancer, or may not read its bucket.",
     consequence: Consequence::Downtime,
     aws_errors: &["CloudFront wasn't able to connect to the origin"],
 };
 
-#[derive(Deserialize)]
-#[serde(rename_all = "PascalCase")]
-struct List<T> {
-    #[serde(default = "Vec::new")]
-    items: Vec<T>,
-    next_marker: Option<String>,
-}
-
-#[derive(Deserialize)]
-#[serde(rename_all = "PascalCase")]
-struct Listing {
-    distribution_list: List<Distribution>,
-}
-
-#[derive(Deserialize)]
-#[serde(rename_all = "PascalCase")]
-struct Distribution {
-    id: String,
-    enabled: bool,
-    aliases: Option<List<String>>,
-    origins: List<Origin>,
-    default_cache_behavior: Behavior,
-    cache_behaviors: Option<List<Behavior>>,
-}
-
-#[derive(Deserialize)]
-#[serde(rename_all = "PascalCase")]
-struct Behavior {
-    target_origin_id: String,
-    viewer_protocol_policy: String,
-    forwarded_values: Option<Forwarded>,
-    origin_request_policy_id: Option<String>,
-    lambda_function_associations: Option<List<Value>>,
-    function_associations: Option<List<Value>>,
-}
-
-#[derive(Deserialize)]
-#[serde(rename_all = "PascalCase")]
-struct Forwarded {
-    headers: Option<List<String>>,
-}
-
-#[derive(Deserialize)]
-#[serde(rename_all = "PascalCase")]
-struct Origin {
-    id: String,
-    domain_name: String,
-    custom_origin_config: Option<Connection>,
-}
-
-#[derive(Deserialize)]
-struct Connection {
-    #[serde(rename = "HTTPPort", default = "http_port")]
-    http_port: i32,
-    #[serde(rename = "HTTPSPort", default = "https_port")]
-    https_port: i32,
-    #[serde(rename = "OriginProtocolPolicy")]
-    policy: String,
-}
-
-const fn http_port() -> i32 {
-    80
-}
-
-const fn https_port() -> i32 {
-    443
-}
+pub(super) const CERTIFICATE_ELSEWHERE: Rule = Rule {
+    name: "certificate-region",
+    meaning: "A CloudFront distribution has a certificate that isn't in us-east-1.",
+    consequence: Consequence::Refused,
+    aws_errors: &["InvalidViewerCertificate"],
+};
 
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
@@ -95,104 +46,217 @@ struct Certificate {
     subject_alternative_names: Vec<String>,
 }
 
-impl Behavior {
-    /// The headers of a cache policy and of an origin request policy aren't read.
-    fn may_forward_host(&self) -> bool {
-        let Some(forwarded) = self.forwarded_values.as_ref().filter(|_| self.origin_request_policy_id.is_none()) else {
-            return true;
-        };
-        let mut headers = forwarded.headers.iter().flat_map(|list| &list.items);
-        headers.any(|name| name == "*" || name.eq_ignore_ascii_case("host") || is_placeholder(name))
-    }
-
-    /// A function can change the host and the origin of a request.
-    fn has_functions(&self) -> bool {
-        [&self.lambda_function_associations, &self.function_associations]
-            .into_iter()
-            .flatten()
-            .any(|list| !list.items.is_empty())
-    }
+/// One behaviour with one of its origins.
+struct Route<'a, 's> {
+    account: &'a Account<'s>,
+    distribution: &'a Distribution,
+    behavior: &'a CacheBehavior,
+    /// Viewers that may use either protocol might never use HTTPS.
+    has_only_https_viewers: bool,
+    origin: &'a Origin,
 }
 
 pub(super) fn examine(account: &Account<'_>, report: &mut Report) -> Result<(), Unreadable> {
-    let balancers = account.query.state.documents::<LoadBalancer>(account.query.scope, "");
-    let mut request = json!({});
-    while !balancers.is_empty() {
-        let page = account.read::<Listing>("cloudfront:ListDistributions", &request)?.distribution_list;
-        for distribution in page.items.iter().filter(|distribution| distribution.enabled) {
-            for origin in &distribution.origins.items {
-                let balancer = balancers.iter().find(|one| one.dns_name().eq_ignore_ascii_case(&origin.domain_name));
-                if let Some(balancer) = balancer {
-                    examine_origin(account, distribution, origin, balancer, report)?;
+    let (state, scope) = (account.query.state, &Distribution::home(account.query.scope));
+    // A check of templates has only the region of its stacks.
+    let owns_distributions = account.is_offline() || scope == account.query.scope;
+    for distribution in Distribution::all(state, scope) {
+        let distribution =
+            &distribution.map_err(|reason| Unreadable::Malformed("cloudfront:GetDistribution".to_owned(), reason))?;
+        if owns_distributions {
+            examine_certificate(account, distribution, report);
+        }
+        let config = &distribution.config;
+        // A function can change the host and the origin of a request.
+        for behavior in config.behaviors().filter(|behavior| config.enabled && behavior.functions().next().is_none()) {
+            let compiled = &compile::behavior(state, scope, behavior);
+            let has_only_https_viewers = !matches!(behavior.viewer_protocol_policy, ViewerProtocol::AllowAll);
+            for origin in config.origins_of(behavior) {
+                let route = Route { account, distribution, behavior: compiled, has_only_https_viewers, origin };
+                match origins::destination(state, scope, origin) {
+                    Destination::Balancer(balancer) => route.examine_balancer(&balancer, report)?,
+                    Destination::Bucket(bucket) => route.examine_bucket(&bucket, report),
+                    Destination::Gateway(_) if owns_distributions => route.examine_gateway(report),
+                    Destination::Gateway(_) | Destination::Outside => {}
                 }
             }
         }
-        let Some(marker) = page.next_marker else { break };
-        request["Marker"] = marker.into();
     }
     Ok(())
 }
 
-fn examine_origin(
-    account: &Account<'_>,
-    distribution: &Distribution,
-    origin: &Origin,
-    balancer: &LoadBalancer,
-    report: &mut Report,
-) -> Result<(), Unreadable> {
-    let behaviors = distribution.cache_behaviors.iter().flat_map(|list| &list.items);
-    let mut behaviors = behaviors.chain([&distribution.default_cache_behavior]);
-    let behavior = behaviors.find(|one| one.target_origin_id == origin.id && !one.has_functions());
-    let Some((behavior, connection)) = behavior.zip(origin.custom_origin_config.as_ref()) else { return Ok(()) };
-    // Viewers that may use either protocol might never use HTTPS.
-    let uses_https = match connection.policy.as_str() {
-        "match-viewer" => behavior.viewer_protocol_policy != "allow-all",
-        policy => policy == "https-only",
-    };
-    let port = if uses_https { connection.https_port } else { connection.http_port };
-    let listeners = account.query.state.documents::<Listener>(account.query.scope, "");
-    let mut listeners = listeners.iter().filter(|one| one.load_balancer_arn == balancer.load_balancer_arn);
+fn examine_certificate(account: &Account<'_>, distribution: &Distribution, report: &mut Report) {
+    let arn = &distribution.config.viewer_certificate.arn;
+    // The region of an invented certificate says nothing about the real one.
+    let is_known = !is_placeholder(arn) && !account.is_stand_in(arn);
+    let parts: Vec<&str> = arn.split(':').collect();
+    if let ["arn", "aws", "acm", region, ..] = parts[..]
+        && is_known
+        && region != CERTIFICATE_REGION
+    {
+        let cause = format!(
+            "The distribution's certificate is in {region}, but CloudFront takes only those of {CERTIFICATE_REGION}."
+        );
+        let draft = CERTIFICATE_ELSEWHERE.would_fail(account.resource(TYPE, &distribution.id, ""), cause);
+        report.add(
+            draft
+                .symptom("CloudFront refuses the distribution.")
+                .fix(format!("Create the certificate in {CERTIFICATE_REGION}.")),
+        );
+    }
+}
 
-    let resource_type = "AWS::ElasticLoadBalancingV2::LoadBalancer";
-    let resource = account.resource(resource_type, balancer.load_balancer_arn(), balancer.load_balancer_name());
-    let (cause, fix) = match listeners.find(|listener| listener.port() == port) {
-        None if connection.policy == "match-viewer" && !uses_https => return Ok(()),
-        None => (
-            format!("CloudFront connects to port {port}, where the load balancer has no listener."),
-            "Add the listener, or correct the origin's protocol policy.",
-        ),
-        Some(listener) if uses_https && listener.protocol() == ProtocolEnum::Https => {
-            let aliases = distribution.aliases.as_ref().filter(|_| behavior.may_forward_host());
-            let aliases = aliases.map_or(&[][..], |list| &list.items);
-            let Some(cause) = uncovered_host(account, listener, aliases)? else { return Ok(()) };
-            (
-                cause,
-                "Add the name to the listener's certificate and forward the Host header, or give the origin a name that the certificate has.",
-            )
+impl Route<'_, '_> {
+    /// Also true if an invented header or an unknown policy might forward it.
+    fn may_forward_host(&self) -> bool {
+        let has_host = |values: &RequestValues| {
+            values.headers.as_ref().is_some_and(|headers| {
+                headers.names.iter().any(|name| name == "host") != headers.is_inverted
+                    || headers.names.iter().any(|name| is_placeholder(name))
+            })
+        };
+        self.behavior.in_key.iter().chain(&self.behavior.forwarded).any(has_host)
+    }
+
+    fn examine_gateway(&self, report: &mut Report) {
+        let has_own_name = [".execute-api.", ".lambda-url."].iter().any(|part| self.origin.domain_name.contains(part));
+        let values = self.behavior.in_key.iter().chain(&self.behavior.forwarded);
+        let is_certain = self.behavior.unsupported.is_empty()
+            && !values
+                .filter_map(|values| values.headers.as_ref())
+                .flat_map(|headers| &headers.names)
+                .any(|name| is_placeholder(name));
+        if has_own_name && is_certain && self.may_forward_host() {
+            let cause = format!(
+                "The origin {} finds its API by the Host header, but CloudFront forwards the viewer's.",
+                self.origin.id
+            );
+            let draft = BAD_ORIGIN.would_fail(self.account.resource(TYPE, &self.distribution.id, ""), cause);
+            report
+                .add(draft.symptom("Viewers get 403.").fix("Use the origin request policy AllViewerExceptHostHeader."));
         }
-        Some(_) => return Ok(()),
-    };
-    let user = account.resource("AWS::CloudFront::Distribution", &distribution.id, "");
-    let draft = BAD_ORIGIN.would_fail(resource, cause).symptom("CloudFront responds with 502 or 504.");
-    report.add(draft.rests_on(drydock_kit::Premise::Port(port.unsigned_abs())).fix(fix).affects(&user));
-    Ok(())
+    }
+
+    fn examine_balancer(&self, balancer: &Balancer, report: &mut Report) -> Result<(), Unreadable> {
+        let (account, description) = (self.account, &balancer.description);
+        let arn = description.load_balancer_arn();
+        if balancer.scope != *account.query.scope || account.is_stand_in(arn) {
+            return Ok(());
+        }
+        let (port, uses_https) = balancer.port_for(self.has_only_https_viewers);
+        let is_optional =
+            matches!(balancer.connection.origin_protocol_policy, OriginProtocol::MatchViewer) && !uses_https;
+        let (cause, fix) = match balancer.listener(account.query.state, port) {
+            _ if description.scheme() == LoadBalancerSchemeEnum::Internal && !balancer.is_vpc_origin => (
+                "CloudFront connects from the internet, but the load balancer is internal.".to_owned(),
+                "Make the origin a VPC origin, or the load balancer internet-facing.",
+            ),
+            None if is_optional => return Ok(()),
+            None => (
+                format!("CloudFront connects to port {port}, where the load balancer has no listener."),
+                "Add the listener, or correct the origin's protocol policy.",
+            ),
+            Some(listener)
+                if listener.protocol() == if uses_https { ProtocolEnum::Http } else { ProtocolEnum::Https } =>
+            {
+                (
+                    format!("CloudFront and the listener at port {port} don't agree on whether to use TLS."),
+                    "Correct the origin's port or its protocol policy.",
+                )
+            }
+            Some(listener) if listener.protocol() == ProtocolEnum::Https => {
+                let Some(cause) = self.uncovered_host(balancer, &listener)? else { return Ok(()) };
+                (
+                    cause,
+                    "Add the name to the listener's certificate and forward the Host header, or give the origin a name that the certificate has.",
+                )
+            }
+            Some(_) => return Ok(()),
+        };
+        let resource =
+            account.resource("AWS::ElasticLoadBalancingV2::LoadBalancer", arn, description.load_balancer_name());
+        let draft = BAD_ORIGIN.would_fail(resource, cause).symptom("CloudFront responds with 502 or 504.");
+        let user = account.resource(TYPE, &self.distribution.id, "");
+        report.add(draft.rests_on(Premise::Port(port.unsigned_abs())).fix(fix).affects(&user));
+        Ok(())
+    }
+
+    /// CloudFront accepts a certificate for the origin's name or for a forwarded host. No certificate can have a load balancer's own name.
+    fn uncovered_host(&self, balancer: &Balancer, listener: &Listener) -> Result<Option<String>, Unreadable> {
+        let aliases = if self.may_forward_host() { &self.distribution.config.aliases.items[..] } else { &[] };
+        if aliases.is_empty() && balancer.has_own_name {
+            return Ok(Some(
+                "CloudFront uses HTTPS, but no certificate can have the load balancer's own name.".to_owned(),
+            ));
+        }
+        let Some(names) = certified_names(self.account, listener)? else { return Ok(None) };
+        let origin_name = &self.origin.domain_name;
+        let is_covered = |host: &str| {
+            let parent = host.split_once('.').map_or("", |(_, parent)| parent);
+            let covers = |name: &String| {
+                name.eq_ignore_ascii_case(host)
+                    || name.strip_prefix("*.").is_some_and(|own| own.eq_ignore_ascii_case(parent))
+            };
+            names.iter().any(covers)
+        };
+        let has_doubts = names.iter().chain(aliases).any(|name| is_placeholder(name));
+        if has_doubts || (!balancer.has_own_name && (is_placeholder(origin_name) || is_covered(origin_name))) {
+            return Ok(None);
+        }
+        if aliases.is_empty() {
+            return Ok(Some(format!(
+                "CloudFront connects to {origin_name}, but no certificate of the listener has that name."
+            )));
+        }
+        let host = aliases.iter().find(|host| !is_covered(host));
+        Ok(host.map(|host| format!("CloudFront serves {host}, but no certificate of the listener has that name.")))
+    }
+
+    /// The objects that a bucket will have are unknown, so only a bucket that lets the distribution read none of them is reported.
+    fn examine_bucket(&self, bucket: &Bucket, report: &mut Report) {
+        let account = self.account;
+        let query = &account.query;
+        // A bucket that takes uploads may be meant for nothing else.
+        if self.behavior.methods.iter().any(|method| method == "PUT") {
+            return;
+        }
+        let reader = match &bucket.reader {
+            BucketReader::Service => Outsider::Distribution(&self.distribution.arn),
+            BucketReader::Identity { id, canonical_user } => Outsider::Identity { id, canonical_user },
+            // Each object may have a public ACL, and an unknown control may sign.
+            BucketReader::Anybody | BucketReader::Unknown => return,
+        };
+        let read = OutsideRead { reader, referer: None, user_agent: None };
+        let arn = format!("arn:aws:s3:::{}", bucket.name);
+        let is_known = |id: &str| !account.is_incomplete(id, Respect::Permissions);
+        let is_own = (account.is_declared(&arn) || account.is_declared(&bucket.name) || !account.is_offline())
+            && is_known(&arn)
+            && is_known(&bucket.name);
+        let policy: Value = account.read("s3:GetBucketPolicy", &json!({ "Bucket": bucket.name })).unwrap_or_default();
+        if !is_own
+            || policy["Policy"].as_str().is_some_and(is_placeholder)
+            || region_of(query, &bucket.name).as_ref() != Some(&query.scope.region)
+            || read.may_get_any(query, &bucket.name)
+        {
+            return;
+        }
+        let cause =
+            format!("No statement of the bucket's policy lets the distribution {} read objects.", self.distribution.id);
+        let draft = BAD_ORIGIN
+            .would_fail(account.resource("AWS::S3::Bucket", &arn, &bucket.name), cause)
+            .symptom("Viewers get 403.");
+        let fix = "Allow s3:GetObject in the bucket's policy for the distribution's origin access control or identity.";
+        report.add(draft.fix(fix).affects(&account.resource(TYPE, &self.distribution.id, "")));
+    }
 }
 
-/// CloudFront accepts a certificate for the origin's name or for a forwarded host. No certificate can have a load balancer's own name.
-fn uncovered_host(
-    account: &Account<'_>,
-    listener: &Listener,
-    aliases: &[String],
-) -> Result<Option<String>, Unreadable> {
-    if aliases.is_empty() {
-        return Ok(Some("CloudFront uses HTTPS, but no certificate can have the load balancer's own name.".to_owned()));
-    }
+/// The names in a listener's certificates. `None` unless the stacks create all of them, because only those are known in full.
+fn certified_names(account: &Account<'_>, listener: &Listener) -> Result<Option<Vec<String>>, Unreadable> {
     let request = json!({ "ListenerArn": listener.listener_arn() });
     let listed: elb::DescribeListenerCertificatesOutput =
         account.read("elasticloadbalancingv2:DescribeListenerCertificates", &request)?;
     let mut names = Vec::new();
     for arn in listed.certificates.iter().map(elb::Certificate::certificate_arn) {
-        // Only the stacks' own certificates are known in full.
         if !account.is_declared(arn) {
             return Ok(None);
         }
@@ -200,13 +264,5 @@ fn uncovered_host(
         names.push(certificate.domain_name);
         names.extend(certificate.subject_alternative_names);
     }
-    if names.iter().chain(aliases).any(|name| is_placeholder(name)) {
-        return Ok(None);
-    }
-    let covers = |name: &String, host: &str| {
-        let parents = name.strip_prefix("*.").zip(host.split_once('.'));
-        name.eq_ignore_ascii_case(host) || parents.is_some_and(|(parent, (_, own))| parent.eq_ignore_ascii_case(own))
-    };
-    let host = aliases.iter().find(|host| !names.iter().any(|name| covers(name, host)));
-    Ok(host.map(|host| format!("CloudFront serves {host}, but no certificate of the listener has that name.")))
+    Ok(Some(names))
 }

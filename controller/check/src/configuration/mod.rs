@@ -40,6 +40,7 @@ pub(crate) const RULES: &[&Rule] = &[
     &listeners::SHADOWED,
     &listeners::MIXED_PROTOCOLS,
     &distributions::BAD_ORIGIN,
+    &distributions::CERTIFICATE_ELSEWHERE,
     &services::ZONE_NOT_ENABLED,
     &services::HEALTH_CHECK_PORT,
     &services::SUBNET_TOO_SMALL,

@@ -23,6 +23,8 @@ use crate::{Account, Draft, Rule, machine};
 pub(super) fn resource(component: &Component) -> FindingResource {
     let kind_in_arn = component.arn.split(':').nth(5).unwrap_or_default();
     let resource_type = match (component.category, component.kind, kind_in_arn) {
+        (Category::LoadBalancer, "Distribution", _) => "AWS::CloudFront::Distribution",
+        (Category::Database, "Search domain", _) => "AWS::OpenSearchService::Domain",
         (Category::LoadBalancer, ..) => "AWS::ElasticLoadBalancingV2::LoadBalancer",
         (Category::Database, "Database", "cluster") => "AWS::RDS::DBCluster",
         (Category::Database, "Database", _) => "AWS::RDS::DBInstance",

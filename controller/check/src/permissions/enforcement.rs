@@ -70,11 +70,13 @@ pub fn first_lack<'a>(
     let is_formerly_allowed = former.is_some_and(|former| {
         former.resources.iter().all(|resource| attempt(&former.action, resource).lack(account, role).is_none())
     });
+    let is_allowed_otherwise = is_formerly_allowed
+        || permission.alternatives.iter().any(|resource| attempt(action, resource).lack(account, role).is_none());
     let mut reported = None;
     for resource in permission.resources.iter().map(String::as_str) {
         let attempt = attempt(action, resource);
         let Some(lack) = attempt.lack(account, role) else { continue };
-        if is_formerly_allowed && !attempt.is_denied_explicitly(account, role) {
+        if is_allowed_otherwise && !attempt.is_denied_explicitly(account, role) {
             continue;
         }
         if lack.is_refused || !is_enforced {

@@ -12,7 +12,7 @@ use super::{deployed, named, update_stacks, verdicts};
 
 const SCHEMAS: &str = include_str!("../../../services/cloudformation/src/schemas.txt");
 /// The supported types whose resources keep data.
-const HOLDERS: [&str; 15] = [
+const HOLDERS: [&str; 16] = [
     "AWS::DynamoDB::GlobalTable",
     "AWS::DynamoDB::Table",
     "AWS::ECR::Repository",
@@ -23,6 +23,7 @@ const HOLDERS: [&str; 15] = [
     "AWS::KMS::Key",
     "AWS::Kinesis::Stream",
     "AWS::Logs::LogGroup",
+    "AWS::OpenSearchService::Domain",
     "AWS::RDS::DBCluster",
     "AWS::RDS::DBInstance",
     "AWS::S3::Bucket",

@@ -33,8 +33,9 @@ use drydock_words::short::ID_CHARS;
 
 pub use self::tabs::empty_screens;
 use crate::address::{Address, Screen};
-use crate::limits::EXPLAINED_MAX;
+use crate::limits::{EXPLAINED_MAX, MAIL_MAX};
 use crate::page::{Refusal, View};
+use crate::screens::mail;
 use crate::screens::task::Task;
 
 /// Tells what the deciders say, of the same state and moment.
@@ -97,6 +98,12 @@ pub trait Inventory {
 
     /// The spans of the trace with these 32 digits, and whether some were dropped.
     fn trace(&self, id: &str) -> Option<(Vec<Span>, bool)>;
+
+    /// Up to `limit` of the latest held messages that satisfy a condition, the newest first. `None` if the visitor may not read mail.
+    fn mailbox(&self, is_wanted: &dyn Fn(&mail::Brief) -> bool, limit: usize) -> Option<Vec<mail::Brief>>;
+
+    /// The held message with this id, if the visitor may read it.
+    fn mail(&self, id: &str) -> Option<mail::Message>;
 }
 
 /// A Lambda function.
@@ -145,7 +152,23 @@ pub fn gather(sight: &PageContext<'_>, address: &Address) -> Result<View, Refusa
         Screen::Fleet => View::Fleet(Box::new(fleet::fleet(sight, address)?)),
         Screen::Builds => View::Builds,
         Screen::Traces => traces::traces(sight, address)?,
+        Screen::Mail if address.mail.is_empty() => {
+            let briefs = sight.inventory.mailbox(&|brief| brief.mentions(&address.text), MAIL_MAX);
+            View::Mailbox(
+                briefs.ok_or_else(|| Refusal { status: 403, why: "Your role may not read mail.".to_owned() })?,
+            )
+        }
+        Screen::Mail => View::Mail(Box::new(held_mail(sight, address)?)),
     })
+}
+
+/// The message that an address names.
+///
+/// # Errors
+/// There is no such message.
+pub fn held_mail(sight: &PageContext<'_>, address: &Address) -> Result<mail::Message, Refusal> {
+    let missing = || Refusal::missing("There is no such message. Only the latest mail is held.".to_owned());
+    sight.inventory.mail(&address.mail).ok_or_else(missing)
 }
 
 fn task(sight: &PageContext<'_>, address: &Address) -> Result<Task, Refusal> {

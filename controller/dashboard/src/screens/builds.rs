@@ -99,15 +99,24 @@ pub(crate) fn problems(local: &LocalActivities, running: &BTreeMap<String, Strin
 }
 
 /// The cards that need no correction: running builds and held deliveries.
-pub(crate) fn notices(local: &LocalActivities) -> Markup {
+pub(crate) fn notices(local: &LocalActivities, held_mail: usize) -> Markup {
     html! {
         @for (activity, build) in all(local).filter(|(activity, build)| is_running(activity, build)) {
             p .problem .moving id={ "building-" (activity.project) "/" (build.image) } {
                 a href=(Screen::Builds.path()) { (build.image) } " is being built."
             }
         }
-        @if !local.held.is_empty() {
-            section #held { h2 { "Held deliveries" } @for held in &local.held { p .problem .warning { (warnings::held(held)) } } }
+        @if !local.held.is_empty() || held_mail > 0 {
+            section #held {
+                h2 { "Held deliveries" }
+                @for held in &local.held { p .problem .warning { (warnings::held(held)) } }
+                @if held_mail > 0 {
+                    p .problem .warning {
+                        "SES sends nothing from here, and holds "
+                        a href=(Screen::Mail.path()) { (held_mail) @if held_mail == 1 { " message" } @else { " messages" } } "."
+                    }
+                }
+            }
         }
     }
 }

@@ -9,6 +9,7 @@ pub mod fleet;
 mod flow;
 pub mod history;
 pub mod logs;
+pub mod mail;
 pub mod map;
 pub mod now;
 mod overrides;

@@ -173,7 +173,7 @@ impl Now {
                 (parts::filter(Screen::Now, &[], &fields))
             }
             @if problems > 0 { section #problems aria-label="Problems" { @for card in &outages { (card) } (self.failure_cards(beside)) } }
-            (builds::notices(&beside.local))
+            (builds::notices(&beside.local, beside.held_mail))
             (findings::notes(&self.findings, &self.region))
             @for application in &self.applications { (application.render(&beside.places)) }
             (more_with_hint(self.all_applications, self.applications.len(), "map", ". Use the filter to find them"))

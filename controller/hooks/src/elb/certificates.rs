@@ -15,7 +15,8 @@ use drydock_model::error::{AwsError, ExceptionName};
 use drydock_model::published::ELB;
 use drydock_proto::edge::{Certificate, Table};
 use drydock_proto::elasticloadbalancingv2::{
-    AddListenerCertificatesInput, CreateListenerInput, LoadBalancer, ModifyListenerInput,
+    AddListenerCertificatesInput, CreateListenerInput, CreateRuleInput, LoadBalancer, ModifyListenerInput,
+    ModifyRuleInput,
 };
 use drydock_requests::{Request, Response};
 use drydock_state::State;
@@ -42,6 +43,17 @@ pub(crate) fn needs_authority(request: &Request) -> bool {
         || request.message::<ModifyListenerInput>().is_some_and(|request| !request.certificates.is_empty())
 }
 
+/// Whether a request may bring the secret of an OpenID Connect client.
+pub(crate) fn has_client_secret(request: &Request) -> bool {
+    let actions = [
+        request.message::<CreateListenerInput>().map(|request| &request.default_actions),
+        request.message::<ModifyListenerInput>().map(|request| &request.default_actions),
+        request.message::<CreateRuleInput>().map(|request| &request.actions),
+        request.message::<ModifyRuleInput>().map(|request| &request.actions),
+    ];
+    actions.into_iter().flatten().flatten().any(|action| action.authenticate_oidc_config.is_some())
+}
+
 /// Whether a request brings something that is to be sealed.
 pub(crate) fn seals(request: &Request) -> bool {
     needs_authority(request) || request.message::<ImportCertificateRequest>().is_some()
@@ -51,7 +63,7 @@ fn failed(error: impl std::fmt::Display) -> AwsError {
     AwsError::new(Origin::Machine, ExceptionName::Server, error.to_string())
 }
 
-fn authority(vault: &Vault, state: &State) -> Result<Authority, AwsError> {
+pub(crate) fn authority(vault: &Vault, state: &State) -> Result<Authority, AwsError> {
     let kept = certificates::authority(state).ok_or_else(|| failed("there is no certificate authority yet"))?;
     let seed = vault.open(PLACE, &Sealed::new(kept.seed))?;
     let seed: [u8; SEED_BYTES] = seed.try_into().map_err(|_| failed("the authority's seed is none"))?;
@@ -157,7 +169,9 @@ impl Certificates {
             // What people type who have no name for it.
             let own: Vec<String> = balancer.load_balancer.iter().flat_map(local_names).collect();
             for certificate in balancer.listeners.iter_mut().flat_map(|listener| &mut listener.certificates) {
-                let found = issuing.of(vault, state, &certificate.arn, &own);
+                // Only the certificate of a frontend comes with its names.
+                let names = if certificate.names.is_empty() { &own } else { &certificate.names };
+                let found = issuing.of(vault, state, &certificate.arn, names);
                 match found {
                     Ok((chain, key, names)) => {
                         *certificate = Certificate { chain, key, names, arn: std::mem::take(&mut certificate.arn) };

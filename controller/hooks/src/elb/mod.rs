@@ -5,8 +5,11 @@ mod imported;
 mod ingress;
 mod targets;
 
+pub(crate) use certificates::authority;
 pub use certificates::{Certificates, for_server, prepare_authority, root_certificate};
 pub use drydock_elb::published::directory;
+use drydock_kit::frontends::Frontend;
+use drydock_kit::{Document as _, Keyring as _};
 use drydock_model::arn::Scope;
 use drydock_requests::{Request, Response};
 use drydock_state::State;
@@ -25,7 +28,7 @@ impl Hooks for Certificates {
     }
 
     async fn prepare(&self, host: &dyn Host, request: &Request, caller: &Caller) -> Result<Option<Request>, ApiError> {
-        if certificates::seals(request) {
+        if certificates::seals(request) || (host.vault().has_key() && certificates::has_client_secret(request)) {
             host.check_key()?;
         }
         if certificates::needs_authority(request) {
@@ -45,8 +48,9 @@ impl Hooks for Certificates {
     }
 }
 
-/// Whether load balancers or gateways may differ between two versions of the state.
+/// Whether load balancers, gateways or frontends may differ between two versions of the state.
 pub fn have_routes_changed(earlier: &State, now: &State) -> bool {
     let change = drydock_elb::routing::changes(earlier, now);
     change.is_some_and(|table| !table.is_change || !table.load_balancers.is_empty() || !table.removed.is_empty())
+        || now.all_documents().changed_since(&earlier.all_documents()).any(|key| *key.kind == *Frontend::KIND)
 }

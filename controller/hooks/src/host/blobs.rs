@@ -6,6 +6,8 @@ use std::io;
 use drydock_consensus::RaftId;
 use drydock_kit::blobs::{BLOB_BYTES_MAX, Blob};
 
+pub type BlobStream = futures_util::stream::BoxStream<'static, Result<bytes::Bytes, BlobError>>;
+
 /// Why bytes aren't kept, or can't be had.
 #[derive(Debug, thiserror::Error)]
 pub enum BlobError {

@@ -15,6 +15,7 @@ pub mod settings;
 pub mod vault;
 pub mod view;
 
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -30,12 +31,13 @@ use drydock_proto::raft::Measurements;
 use drydock_requests::{Request, Response, answer};
 use drydock_services::ALL;
 use drydock_state::{Command, InstanceKey, Outcome, State};
+use futures_util::TryStreamExt as _;
 use prost::Message as _;
 use serde_json::Value;
 
 use crate::Services;
 use crate::host::answers::{Answer, unexpected};
-use crate::host::blobs::{BlobError, Kept};
+use crate::host::blobs::{BlobError, BlobStream, Kept};
 use crate::host::caller::Caller;
 use crate::host::clock::Clock;
 use crate::host::errors::ApiError;
@@ -86,8 +88,8 @@ pub trait Host: Send + Sync {
     /// Stores bytes on a majority. The write that refers to them must be followed by [`Self::confirm_blob`].
     async fn store_blob(&self, bytes: Bytes) -> Result<Kept, BlobError>;
     async fn confirm_blob(&self, kept: Kept) -> Result<(), BlobError>;
-    /// The bytes of these blobs, one after the other.
-    async fn load_blobs(&self, blobs: &[Blob]) -> Result<Vec<u8>, BlobError>;
+    /// A range of the bytes that these blobs have one after the other.
+    async fn stream_blobs(&self, blobs: &[Blob], range: Range<u64>) -> Result<BlobStream, BlobError>;
     /// Hands measurements to the other controllers, without retries.
     async fn broadcast(&self, measurements: &Measurements);
     /// On the leader, asks the agents to sample their containers, unless they were asked within `pause`.
@@ -105,6 +107,13 @@ pub trait Host: Send + Sync {
 }
 
 impl dyn Host + '_ {
+    /// The bytes of these blobs, one after the other.
+    pub(crate) async fn load_blobs(&self, blobs: &[Blob]) -> Result<Vec<u8>, BlobError> {
+        let size = blobs.iter().map(|blob| blob.size).sum();
+        let parts: Vec<Bytes> = self.stream_blobs(blobs, 0..size).await?.try_collect().await?;
+        Ok(parts.concat())
+    }
+
     /// The schema of the entries that the leader writes now.
     pub(crate) fn schema(&self) -> u32 {
         self.view().now().state.next_schema(0)

@@ -10,11 +10,45 @@ pub use drydock_storage::buckets::{
     ANONYMOUS, CorsRule, PRESIGNED_URL, Requester, TRANSFER, complete, invalid_argument, invalid_part, is_name,
     is_private, is_public_object, malformed, misfit, precondition_failed, read_grants, region_of,
 };
+use http::{HeaderMap, HeaderValue};
 use serde_json::Value;
 
 use crate::host::caller::Caller;
 use crate::host::errors::ApiError;
 use crate::{Hooks, Host};
+
+/// The headers that a preflight request may name. A request that names more matches no rule.
+const REQUESTED_HEADERS_MAX: usize = 100;
+
+/// The headers with which a bucket's first matching CORS rule allows a request. `None` if no rule matches.
+pub fn cors_headers(query: &Query<'_>, bucket: &str, method: &str, request: &HeaderMap) -> Option<HeaderMap> {
+    let header = |name: &str| request.get(name)?.to_str().ok();
+    let origin = header("origin")?;
+    let method = header("access-control-request-method").unwrap_or(method);
+    let listed = header("access-control-request-headers").into_iter().flat_map(|names| names.split(','));
+    let requested: Vec<String> =
+        listed.map(|name| name.trim().to_ascii_lowercase()).filter(|name| !name.is_empty()).collect();
+    if requested.len() > REQUESTED_HEADERS_MAX {
+        return None;
+    }
+    let rule = CorsRule::of_bucket(query, bucket).into_iter().find(|rule| rule.allows(origin, method, &requested))?;
+    let (allowed_origin, credentials) = if rule.is_for_anyone() { ("*", "") } else { (origin, "true") };
+    let mut headers = HeaderMap::new();
+    for (name, value) in [
+        ("access-control-allow-origin", allowed_origin.to_owned()),
+        ("access-control-allow-credentials", credentials.to_owned()),
+        ("access-control-allow-methods", rule.allowed_methods.join(", ")),
+        ("access-control-allow-headers", requested.join(", ")),
+        ("access-control-expose-headers", rule.expose_headers.join(", ")),
+        ("access-control-max-age", rule.max_age_seconds.map_or_else(String::new, |seconds| seconds.to_string())),
+        ("vary", "Origin, Access-Control-Request-Headers, Access-Control-Request-Method".to_owned()),
+    ] {
+        if let Some(value) = HeaderValue::try_from(value).ok().filter(|value| !value.is_empty()) {
+            headers.insert(name, value);
+        }
+    }
+    Some(headers)
+}
 
 pub(crate) struct Buckets;
 

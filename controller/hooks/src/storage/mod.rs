@@ -4,6 +4,7 @@ pub mod buckets;
 pub mod images;
 mod layers;
 pub(super) mod objects;
+pub mod ranges;
 
 use drydock_kit::{Scope, State};
 use drydock_requests::{Request, Response};

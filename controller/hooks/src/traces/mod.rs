@@ -253,6 +253,11 @@ impl Hooks for Traces {
         host.write(request, client.caller).await
     }
 
+    /// `drydock automation` activates distributions through EventBridge's table.
+    async fn prepare(&self, host: &dyn Host, request: &Request, caller: &Caller) -> Result<Option<Request>, ApiError> {
+        crate::edges::frontends::Certified.prepare(host, request, caller).await
+    }
+
     async fn serve_read(
         &self,
         host: &dyn Host,

@@ -1,8 +1,10 @@
 //! Published URLs for the command line and the dashboard, which know the listeners only from the places that controllers report.
 
+use std::collections::BTreeSet;
+
 use drydock_proto::control::ListenerPlace;
 
-use super::{DOMAINS, Directory, ECS, Entry, Listener, Reader, service_name, split_authority, split_url};
+use super::{CLOUDFRONT, DOMAINS, Directory, ECS, Entry, Listener, Reader, service_name, split_authority, split_url};
 
 /// The reader for whom the controllers have written the place's URL. `None` if the listener isn't published.
 fn reader(place: &ListenerPlace) -> Option<Reader> {
@@ -54,4 +56,21 @@ pub fn translate_text(text: &str, places: &[ListenerPlace]) -> String {
         published.map_or_else(|| word.to_owned(), |url| url + separator)
     };
     text.split_inclusive(SEPARATORS).map(translate).collect()
+}
+
+/// The URLs of a distribution or a search domain: those of its aliases on the published port, and then its own. Without such a port,
+/// the addresses at which edges have opened its listeners.
+#[must_use]
+pub fn frontend_urls(arn: &str, aliases: &[String], places: &[ListenerPlace]) -> Vec<String> {
+    let prefix = format!("{arn}/listener/");
+    let own = || places.iter().filter_map(|place| Some((place.listener_arn.strip_prefix(&prefix)?, place)));
+    if let Some((reader, place)) = own().find_map(|(_, place)| Some((reader(place)?, place))) {
+        let named = aliases.iter().filter(|alias| !alias.contains('*'));
+        return named.map(|alias| reader.url(CLOUDFRONT, alias, false)).chain([place.url.clone()]).collect();
+    }
+    let open = own().filter(|(_, place)| !place.address.is_empty());
+    let urls: BTreeSet<String> = open
+        .map(|(port, place)| format!("{}://{}", if port == "443" { "https" } else { "http" }, place.address))
+        .collect();
+    urls.into_iter().collect()
 }

@@ -174,6 +174,6 @@ fn fact_of_principal<'a>(principal: Principal<'a>, key: &str) -> Fact<'a> {
             "aws:principalarn" | "aws:principalorgid" => Fact::Absent,
             _ => Fact::Unknown,
         },
-        Principal::Unknown => Fact::Unknown,
+        Principal::OriginIdentity { .. } | Principal::Unknown => Fact::Unknown,
     }
 }

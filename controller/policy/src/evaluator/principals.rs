@@ -47,6 +47,13 @@ pub enum Principal<'a> {
         /// Policies may also name the service with this region.
         region: &'a str,
     },
+    /// An origin access identity of CloudFront. Policies name it in either way.
+    OriginIdentity {
+        /// Its ARN, which belongs to an account of AWS's.
+        arn: &'a str,
+        /// Its canonical user in S3.
+        canonical_user: &'a str,
+    },
     /// A client without credentials.
     Anonymous,
     /// Somebody whom Drydock doesn't know.
@@ -90,7 +97,10 @@ impl Selection<Names> {
         let naming = if self.is_negated() { Naming::Role } else { naming };
         let identities = names.identities.iter().map(|written| names_identity(written, request, naming));
         let services = names.services.iter().map(|written| names_service(written, request));
-        Truth::any(identities.chain(services)).negated_if(self.is_negated())
+        let users = names.canonical_users.iter().map(|written| {
+            matches!(request.principal, Principal::OriginIdentity { canonical_user, .. } if canonical_user == written).into()
+        });
+        Truth::any(identities.chain(services).chain(users)).negated_if(self.is_negated())
     }
 }
 
@@ -108,6 +118,8 @@ fn names_identity(written: &str, request: &Request<'_>, naming: Naming) -> Truth
         Principal::Service { name: BALANCER_LOGS, region } => {
             Truth::from(BALANCER_ACCOUNTS.contains(&(region, account))).max(Truth::maybe_if(is_placeholder))
         }
+        // S3 stores the spaces of such an ARN as underscores.
+        Principal::OriginIdentity { arn, .. } => (written.replace('_', " ") == arn).into(),
         Principal::Service { .. } | Principal::Anonymous => Truth::No,
         Principal::Unknown => Truth::Maybe,
     }

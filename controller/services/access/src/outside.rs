@@ -19,6 +19,11 @@ const HOSTS_MAX: usize = 100;
 /// The longest name in DNS. A longer pattern is refused.
 const HOST_BYTES_MAX: usize = 253;
 
+/// A policy with more users, or with larger names or claims, is refused.
+const USERS_MAX: usize = 100;
+const USER_NAME_BYTES_MAX: usize = 128;
+const CLAIMS_BYTES_MAX: usize = 2_048;
+
 /// The policies of all projects, by the project's name.
 #[derive(Debug, Default, PartialEq)]
 pub struct Policies(BTreeMap<String, OutsidePolicy>);
@@ -55,6 +60,12 @@ impl Policies {
         self.0.iter().filter(|(_, policy)| !allows(policy)).map(|(name, _)| name.clone()).collect()
     }
 
+    /// The users of all projects, each with its claims in JSON. If two projects have one name, the later project's user counts.
+    #[must_use]
+    pub fn local_users(&self) -> BTreeMap<&str, &str> {
+        self.0.values().flat_map(|policy| &policy.local_users).map(|(name, claims)| (&**name, &**claims)).collect()
+    }
+
     /// Whether any project has turned off the logins for registries.
     #[must_use]
     pub fn withhold_registry_logins(&self) -> bool {
@@ -83,6 +94,27 @@ pub fn validate(policy: &OutsidePolicy) -> Result<(), AwsError> {
         ensure(
             (1..=HOST_BYTES_MAX).contains(&pattern.len()) && (is_name || pattern.parse::<IpAddr>().is_ok()),
             "An allowed host must be a name such as hooks.example.com, or an IP address, without a scheme, a port or a path.",
+        )?;
+    }
+    validate_users(&policy.local_users)
+}
+
+/// The checks of [`OutsidePolicy::local_users`].
+///
+/// # Errors
+/// `InvalidParameterException` with the reason.
+pub fn validate_users(users: &BTreeMap<String, String>) -> Result<(), AwsError> {
+    ensure(users.len() <= USERS_MAX, &format!("A project can have at most {USERS_MAX} users."))?;
+    for (name, claims) in users {
+        let is_name = name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.@+".contains(&byte));
+        ensure(
+            is_name && (1..=USER_NAME_BYTES_MAX).contains(&name.len()),
+            &format!("A user's name has 1 to {USER_NAME_BYTES_MAX} letters, digits and the signs - _ . @ +."),
+        )?;
+        let is_object = serde_json::from_str::<serde_json::Value>(claims).is_ok_and(|claims| claims.is_object());
+        ensure(
+            is_object && claims.len() <= CLAIMS_BYTES_MAX,
+            &format!("The claims of {name} must be a JSON object of at most {CLAIMS_BYTES_MAX} bytes."),
         )?;
     }
     Ok(())

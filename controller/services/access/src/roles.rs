@@ -37,7 +37,8 @@ const CONFIDENTIAL: &str = "apigateway:GetApiKey* apigateway:GetUsagePlanKey* st
     kinesis:GetRecords lambda:GetLayerVersion \
     kms:GetParametersForImport \
     lambda:GetFunction lambda:GetFunctionConfiguration lambda:ListFunctions lambda:ListVersionsByFunction \
-    s3:GetObject s3:GetObjectVersion secretsmanager:BatchGetSecretValue secretsmanager:GetSecretValue ssm:GetParameter*";
+    s3:GetObject s3:GetObjectVersion secretsmanager:BatchGetSecretValue secretsmanager:GetSecretValue ses:GetMail ses:ListMail \
+    ssm:GetParameter*";
 /// A deployer's writes that belong to no cluster.
 const PREPARES: &str = "ecr:CompleteLayerUpload ecr:InitiateLayerUpload ecr:PutImage ecr:UploadLayerPart ecs:DeregisterTaskDefinition \
     ecs:RegisterDaemonTaskDefinition ecs:RegisterTaskDefinition";

@@ -1,6 +1,8 @@
 //! The list of all services beside ECS.
 
 pub use drydock_builtin::session_target::SessionTarget;
+/// The configurations and origins of distributions, for `drydock check`.
+pub use drydock_cloudfront as cloudfront;
 pub use drydock_daemons::{DaemonInEffect, in_effect as daemons_in_effect};
 /// The requests and responses of whoever starts machines.
 pub use drydock_ec2::proto::machines as machines_api;
@@ -11,6 +13,7 @@ use drydock_kit::Registry;
 /// Lambda's requests and responses, for clients.
 pub use drydock_lambda::proto::lambda as lambda_api;
 pub use drydock_logs::stored::firehose_streams;
+pub use drydock_mail::held as held_mail;
 pub use drydock_stepfunctions::stored::can_run as can_run_workflow;
 
 /// Every service that a controller has.
@@ -35,6 +38,8 @@ pub static ALL: Registry = Registry::new(&[
     &drydock_ingress::SERVICE,
     &drydock_daemons::SERVICE,
     &drydock_recorded::SERVICE,
+    &drydock_cloudfront::SERVICE,
+    &drydock_mail::SERVICE,
     &drydock_logs::SERVICE,
     &drydock_cloudformation::SERVICE,
     &drydock_tagging::SERVICE,

@@ -1,12 +1,15 @@
-//! The IAM actions and resources of RDS and ElastiCache.
+//! The IAM actions and resources of RDS, ElastiCache and OpenSearch.
 
-use drydock_kit::authorization::Source::{self, Arns, Custom};
+use drydock_kit::authorization::Source::{self, Arns, Custom, Names};
 use drydock_kit::authorization::{ApiRequest, ArnForm, Authorization, Row, on};
 
 use crate::resource::identifier;
 
-pub(crate) const APIS: &[Authorization] =
-    &[Authorization::new("rds", RDS), Authorization::new("elasticache", ELASTICACHE)];
+pub(crate) const APIS: &[Authorization] = &[
+    Authorization::new("rds", RDS),
+    Authorization::new("elasticache", ELASTICACHE),
+    Authorization { prefix: "es", ..Authorization::new("opensearch", OPENSEARCH) },
+];
 
 /// The start of an ARN's last field, and the request's fields that name such a resource.
 type Kind = (&'static str, &'static str);
@@ -65,6 +68,12 @@ const ELASTICACHE: &[Row] = &[
         &[Custom(|request| named_or_all(request, &[CACHE, REPLICATION_GROUP, CACHE_PARAMETERS, CACHE_SUBNETS]))],
     ),
     on("*Replica*", &[Custom(|request| named_or_all(request, &[REPLICATION_GROUP, CACHE_PARAMETERS, CACHE_SUBNETS]))]),
+];
+
+const OPENSEARCH: &[Row] = &[
+    on("ListDomainNames ListVersions", &[]),
+    on("*Tags", &[Arns("ARN")]),
+    on("*", &[Names("domain/", "DomainName DomainNames")]),
 ];
 
 fn named(request: &ApiRequest<'_>, kinds: &[Kind]) -> Vec<String> {

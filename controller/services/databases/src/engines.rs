@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 /// The fields whose values AWS accepts in any case, as in `Engine: MySQL`.
 pub(crate) const ANY_CASE: &[&str] = &["Engine"];
 
+const SEARCH: &str = "opensearch";
+
 /// An engine.
 pub(crate) struct Engine {
     pub(crate) name: &'static str,
@@ -37,6 +39,13 @@ const ENGINES: &[Engine] = &[
     Engine { name: "valkey", repository: "valkey/valkey", script: script!("redis"), port: 6379, reserved_mib: 128 },
     Engine { name: "redis", repository: "redis", script: script!("redis"), port: 6379, reserved_mib: 128 },
     Engine { name: "memcached", repository: "memcached", script: script!("memcached"), port: 11211, reserved_mib: 128 },
+    Engine {
+        name: SEARCH,
+        repository: "opensearchproject/opensearch",
+        script: script!("opensearch"),
+        port: drydock_kit::frontends::ENGINE_PORT,
+        reserved_mib: 1_024,
+    },
 ];
 
 /// The versions that are listed for each of AWS's engines, the default first. Other versions work if their image exists.
@@ -68,7 +77,12 @@ impl Engine {
             "aurora-mysql" => "mysql",
             other => other,
         };
-        ENGINES.iter().find(|engine| engine.name == name)
+        ENGINES.iter().find(|engine| engine.name == name && name != SEARCH)
+    }
+
+    /// The engine of search domains, which RDS and ElastiCache can't name.
+    pub(crate) fn of_search() -> Option<&'static Self> {
+        ENGINES.iter().find(|engine| engine.name == SEARCH)
     }
 
     pub(crate) fn is_cache(&self) -> bool {
@@ -85,7 +99,7 @@ impl Engine {
             ("memcached", ..) => "1.6".to_owned(),
             // AWS numbers Valkey's later minor versions by itself.
             ("valkey", 8, Some(2..)) => "8".to_owned(),
-            ("postgres", major, _) | (_, major, None) => major.to_string(),
+            ("postgres" | SEARCH, major, _) | (_, major, None) => major.to_string(),
             (_, major, Some(minor)) => format!("{major}.{minor}"),
         })
     }

@@ -1,11 +1,12 @@
-//! RDS and ElastiCache. Their resources are rows of tables. A database or a cache also has a workload (`drydock_kit::managed`) that runs
-//! the real engine; a row without a workload is only recorded. Drydock speaks no engine's protocol: the scripts in `scripts` do that work
-//! inside the engine's image.
+//! RDS, ElastiCache and OpenSearch. Their resources are rows of tables. A database, a cache or a domain also has a workload
+//! (`drydock_kit::managed`) that runs the real engine; a row without a workload is only recorded. Drydock speaks no engine's protocol:
+//! the scripts in `scripts` do that work inside the engine's image.
 
 mod authorization;
 mod defaults;
 mod elasticache;
 mod engines;
+mod opensearch;
 mod overview;
 mod parameters;
 mod preloads;
@@ -26,20 +27,21 @@ use drydock_model::managed::Engines;
 pub use engines::check_engine;
 pub use rds::restrictions::{Database, databases};
 
-/// RDS and ElastiCache.
+/// RDS, ElastiCache and OpenSearch.
 pub static SERVICE: Service = Service {
-    tables: &[&rds::TABLE, &elasticache::TABLE],
+    tables: &[&rds::TABLE, &elasticache::TABLE, &opensearch::TABLE],
     internal: &[(rds::upkeep::WRITE, rds::upkeep::apply)],
     on_leader: provision::on_leader,
     restrictions: rds::creation::RESTRICTIONS,
     timers: rds::upkeep::TIMERS,
     integration: Some(&overview::Databases),
     described: overview::DESCRIBED,
-    resource_types: &[resource_types::TYPES],
+    resource_types: &[resource_types::TYPES, opensearch::resource_type::TYPES],
     stored: stored::KINDS,
     taggable: &[
         Taggable::table("rds", &rds::TABLE).written_by("AddTagsToResource", "RemoveTagsFromResource"),
         Taggable::table("elasticache", &elasticache::TABLE).written_by("AddTagsToResource", "RemoveTagsFromResource"),
+        opensearch::TAGGABLE,
     ],
     authorization: authorization::APIS,
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |_| SCHEMA_KEPT_DATA)

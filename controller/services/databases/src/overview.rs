@@ -1,4 +1,4 @@
-//! Tells people which databases and caches run, and why the others don't. No write depends on this.
+//! Tells people which databases, caches and search domains run, and why the others don't. No write depends on this.
 
 use drydock_kit::managed::Workload;
 use drydock_kit::table::rows::set;
@@ -11,7 +11,7 @@ use serde_json::json;
 
 use crate::provision::{PASSWORD, secrets_of};
 use crate::resource::{Resource, condition_at, is_on};
-use crate::{elasticache, preloads, rds};
+use crate::{elasticache, opensearch, preloads, rds};
 
 macro_rules! described {
     ($service:ident, $resource:ident) => {
@@ -29,6 +29,7 @@ pub(crate) const DESCRIBED: &[Described] = &[
     described!(rds, CLUSTER),
     described!(elasticache, CLUSTER),
     described!(elasticache, GROUP),
+    described!(opensearch, DOMAIN),
 ];
 
 /// Whether a row only stands for a part of an Aurora cluster or a replication group.
@@ -39,7 +40,21 @@ fn is_member(resource: &Resource, row: &Members) -> bool {
 fn host(resource: &Resource, records: &Records<'_>, row: &Members) -> String {
     match records.service.name {
         "rds" => [text(row, "Endpoint.Address"), text(row, "Endpoint")].concat().to_lowercase(),
+        "opensearch" => text(row, opensearch::HOST).to_owned(),
         _ => elasticache::endpoints::primary(records.scope, resource, row),
+    }
+}
+
+fn port(records: &Records<'_>, row: &Members) -> u64 {
+    if records.service.name == "opensearch" { 443 } else { number(row, "Port") }
+}
+
+/// What people call the resources of a service.
+fn noun(records: &Records<'_>) -> &'static str {
+    match records.service.name {
+        "rds" => "Database",
+        "opensearch" => "Search domain",
+        _ => "Cache",
     }
 }
 
@@ -68,8 +83,7 @@ fn warning(resource: &Resource, records: &Records<'_>, row: &Members) -> Entry {
         Some(workload) => return without_effect(id, row, &workload),
     };
     let (host, arn) = (host(resource, records, row), text(row, records.kind(resource.kind).arn));
-    let consequence =
-        format!("no {} answers at {host}{reason}", if records.service.name == "rds" { "database" } else { "cache" });
+    let consequence = format!("no {} answers at {host}{reason}", noun(records).to_lowercase());
     let mut entry = Entry::new(id, consequence, vec![Reference::Host(host), Reference::Arn(arn.to_owned())]);
     entry.listens = listens(row);
     entry
@@ -135,7 +149,7 @@ fn replication_obstacle(state: &State, workload: &Workload) -> Option<&'static s
 /// Describes each database and cache of a region.
 fn each<T>(query: &Query<'_>, describe: fn(&Resource, &Records<'_>, &Members) -> T) -> Vec<T> {
     let mut found = Vec::new();
-    for resource in [&rds::INSTANCE, &rds::CLUSTER, &elasticache::CLUSTER, &elasticache::GROUP] {
+    for resource in [&rds::INSTANCE, &rds::CLUSTER, &elasticache::CLUSTER, &elasticache::GROUP, &opensearch::DOMAIN] {
         let records = Records { now: query.now, ..resource.records(query.state, query.scope) };
         let rows = resource.all(query.state, query.scope);
         found.extend(rows.filter(|row| !is_member(resource, row)).map(|row| describe(resource, &records, &row)));
@@ -153,7 +167,7 @@ fn listed(resource: &Resource, records: &Records<'_>, row: &Members) -> Members 
     set(json!({
         "name": text(row, resource.id), "kind": resource.noun, "region": scope.region, "engine": text(row, "Engine"),
         "status": running.map_or("recorded", |workload| condition_at(state, workload, records.now).0),
-        "endpoint": format!("{}:{}", host(resource, records, row), number(row, "Port")),
+        "endpoint": format!("{}:{}", host(resource, records, row), port(records, row)),
         "address": task.and_then(|task| task.private_ipv4), "task": task.map(|task| task.key.to_string()),
         "host": running.and_then(|workload| workload.host_name(state)),
         "hostId": running.and_then(|workload| workload.instance(state)).map(|host| host.key.to_string()),
@@ -166,6 +180,7 @@ fn listed(resource: &Resource, records: &Records<'_>, row: &Members) -> Members 
         "passwordSecret": secrets_of(state, scope, &resource.workload_name(row)).remove(PASSWORD),
         "usesTls": row.get("TransitEncryptionEnabled"),
         "needsPassword": workload.is_none() && !row.contains_key("MasterUserSecret"),
+        "arn": text(row, records.kind(resource.kind).arn),
     }))
 }
 
@@ -174,17 +189,23 @@ fn notes(state: &State, workload: &Workload) -> Vec<String> {
     preloads::warning(workload).into_iter().chain(obstacle.map(str::to_owned)).collect()
 }
 
+/// A search domain has no single port, and only the edges connect to its task.
 fn listens(row: &Members) -> Option<(u16, Vec<String>)> {
+    if row.contains_key(opensearch::HOST) {
+        return None;
+    }
     let groups = texts(row.get("VpcSecurityGroupIds").or(row.get("SecurityGroupIds"))).into_iter().map(str::to_owned);
     u16::try_from(number(row, "Port")).ok().map(|port| (port, groups.collect()))
 }
 
 fn component(resource: &Resource, records: &Records<'_>, row: &Members) -> Component {
     let (listed, warning) = (listed(resource, records, row), warning(resource, records, row));
+    let workload = resource.workload(records.state, records.scope, row);
+    let is_only_recorded = workload.is_none_or(|one| one.is_abandoned || one.is_simulated(records.state));
     let field = |name| text(&listed, name).to_owned();
     let (condition, status, problem) = match text(&listed, "status") {
         "stopped" => (Condition::Idle, "stopped", field("problem")),
-        _ if warning.listens.is_some() => {
+        _ if is_only_recorded => {
             (Condition::Warning, "recorded", format!("The resource is only recorded: {}.", warning.summary.consequence))
         }
         status if is_on(&listed, "unhealthy") => (Condition::Failing, status, field("problem")),
@@ -194,12 +215,13 @@ fn component(resource: &Resource, records: &Records<'_>, row: &Members) -> Compo
     };
     let reader = match records.service.name {
         "rds" => text(row, "ReaderEndpoint").to_lowercase(),
+        "opensearch" => String::new(),
         _ => elasticache::endpoints::host(records.scope, text(row, resource.id), "reader"),
     };
     let engine = format!("{} {}", field("engine"), text(row, "EngineVersion"));
     let facts = [("Endpoint", "endpoint"), ("Address", "address"), ("Machine", "host"), ("Image", "image")];
     Component {
-        kind: if records.service.name == "rds" { "Database" } else { "Cache" },
+        kind: noun(records),
         name: field("name"),
         arn: text(row, records.kind(resource.kind).arn).to_owned(),
         condition,

@@ -19,7 +19,7 @@ use serde_json::json;
 
 use crate::engines::{self, Engine};
 use crate::resource::conflict;
-use crate::{elasticache, rds};
+use crate::{elasticache, opensearch, rds};
 
 const FIELD: &str = "DrydockProvision";
 /// The variables in which scripts get the password, and the certificate with its key.
@@ -124,6 +124,7 @@ impl Order {
             _ if state.next_schema(0) < SCHEMA_STRICTER => return Ok(None),
             "rds" => rds::credentials::order,
             "elasticache" => elasticache::nodes::order,
+            "opensearch" => opensearch::lifecycle::order,
             _ => return Ok(None),
         };
         if fields.contains_key(FIELD) {

@@ -14,6 +14,9 @@ use crate::engines::{self, Engine};
 /// The exit code of a script whose volume has no data.
 pub(crate) const DATA_MISSING: i32 = 66;
 
+/// The field of a row whose workload isn't simply named after the resource. No request has it.
+pub(crate) const WORKLOAD: &str = "DrydockWorkload";
+
 /// A kind of resources in a table.
 pub(crate) struct Resource {
     pub(crate) table: fn() -> &'static Table,
@@ -207,7 +210,8 @@ impl Resource {
     }
 
     pub(crate) fn workload_name(&self, named: &Members) -> String {
-        format!("{}/{}", self.prefix, identifier(text(named, self.id)))
+        let own_name = named.get(WORKLOAD).and_then(Value::as_str).map(str::to_owned);
+        own_name.unwrap_or_else(|| format!("{}/{}", self.prefix, identifier(text(named, self.id))))
     }
 
     pub(crate) fn workload(&self, state: &State, scope: &Scope, named: &Members) -> Option<Workload> {

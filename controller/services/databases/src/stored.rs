@@ -1,4 +1,4 @@
-//! The stored-only settings of databases and caches.
+//! The stored-only settings of databases, caches and search domains.
 
 use drydock_kit::stored::{Kind, Setting, Source};
 
@@ -51,6 +51,30 @@ pub(crate) const KINDS: &[Kind] = &[
             Setting::at("AtRestEncryptionEnabled", "nothing is encrypted"),
             Setting::at("SnapshotRetentionLimit", "no snapshot is taken"),
             Setting::at("LogDeliveryConfigurations", "no logs are delivered"),
+        ],
+    },
+    Kind {
+        resource_type: "AWS::OpenSearchService::Domain",
+        source: Source::Function(crate::opensearch::describe::all),
+        id: "DomainName",
+        name: "DomainName",
+        settings: &[
+            Setting::at(
+                "AccessPolicies",
+                "no request is authorized, so a closed cluster serves only a policy for everybody",
+            ),
+            Setting::at(
+                "AdvancedSecurityOptions.Enabled",
+                "no user is checked, so a closed cluster doesn't serve the domain",
+            ),
+            Setting::at("AdvancedOptions", "the engine has its own defaults"),
+            Setting::at("ClusterConfig.InstanceCount", "the domain has one node").unless(&["1"]),
+            Setting::at("ClusterConfig.DedicatedMasterEnabled", "the domain has one node"),
+            Setting::at("ClusterConfig.WarmEnabled", "there is no warm storage"),
+            Setting::at("CognitoOptions.Enabled", "there are no Dashboards to sign in to"),
+            Setting::at("DomainEndpointOptions.CustomEndpointEnabled", "the domain's certificate lacks that name"),
+            Setting::at("EncryptionAtRestOptions.Enabled", "the data isn't encrypted"),
+            Setting::at("LogPublishingOptions", "no logs are published"),
         ],
     },
 ];

@@ -7,6 +7,7 @@ mod caches;
 
 mod rds;
 mod retirement;
+mod search;
 mod tasks;
 
 use std::sync::Arc;

@@ -4,6 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use drydock_kit::frontends::{self, Frontend};
 use drydock_kit::managed::Workload;
 use drydock_kit::table::template::{at, items, number, text};
 use drydock_kit::table::{Members, Records};
@@ -54,6 +55,7 @@ pub fn changes(earlier: &State, now: &State) -> BTreeMap<String, Entry> {
         all.extend(keys.iter().filter_map(|key| of_hosted_zone(state, key)).flatten());
         all.extend(keys.iter().filter_map(|key| of_workload(state, key)).flatten());
         all.extend(keys.iter().filter_map(|key| of_gateway(state, key)).flatten());
+        all.extend(keys.iter().filter_map(|key| of_frontend(state, key)).flatten());
         all.extend(tasks.iter().filter_map(|key| of_task(state, *key)));
         all.extend(tasks.iter().filter_map(|key| targets(state, *key)).flatten());
         all.extend(services.iter().filter_map(|key| endpoints(state, *key)).flatten());
@@ -120,23 +122,47 @@ fn of_gateway(state: &State, key: &DocumentKey) -> Option<[(String, Kind); 2]> {
     Some([(format!("listener/{arn}"), Kind::Listener(listener)), (arn, Kind::LoadBalancer(balancer))])
 }
 
-/// The endpoints of a database or a cache. Each name is a zone of its own, so the names of real databases still resolve elsewhere.
+/// Tasks reach a distribution or a search domain like a load balancer that has a name.
+fn of_frontend(state: &State, key: &DocumentKey) -> Option<Vec<(String, Kind)>> {
+    let scope = state.scope(key.scope).filter(|_| *key.kind == *Frontend::KIND)?;
+    let frontend: Frontend = state.document(scope, &key.name)?;
+    let mut entries = Vec::from(own_zone(&frontend.dns_name, vec![frontend.address.clone()]));
+    for listener in frontends::listeners(&frontend).into_iter().filter(|one| one.port != frontends::MACHINE_PORT) {
+        let entry =
+            Listener { arn: listener.arn.clone(), load_balancer_arn: frontend.arn.clone(), port: listener.port.into() };
+        entries.push((listener.arn, Kind::Listener(entry)));
+    }
+    let balancer = LoadBalancer {
+        arn: frontend.arn.clone(),
+        address: frontend.address,
+        is_internal: !frontend.vpc_id.is_empty(),
+        vpc_id: known_vpc(state, &frontend.vpc_id),
+        security_groups: frontend.security_groups.iter().map(|id| state.group_name(id).to_owned()).collect(),
+    };
+    entries.push((frontend.arn, Kind::LoadBalancer(balancer)));
+    Some(entries)
+}
+
+/// The endpoints of a database or a cache.
 fn of_workload(state: &State, key: &DocumentKey) -> Option<Vec<(String, Kind)>> {
     let scope = state.scope(key.scope).filter(|_| *key.kind == *Workload::KIND)?;
     let workload: Workload = state.document(scope, &key.name)?;
-    let entries = |name: &String| {
-        let zone = Zone { id: name.clone(), name: name.clone(), negative_ttl_s: 1, ..Zone::default() };
-        let records = RecordSet {
-            zone_id: name.clone(),
-            name: name.clone(),
-            r#type: "A".to_owned(),
-            ttl_s: ENDPOINT_TTL_S,
-            values: workload.server_run.iter().map(|_| workload.address.clone()).collect(),
-            ..RecordSet::default()
-        };
-        [(format!("zone/{name}"), Kind::Zone(zone)), (format!("address/{name}"), Kind::RecordSet(records))]
+    let addresses: Vec<String> = workload.server_run.iter().map(|_| workload.address.clone()).collect();
+    Some(workload.dns_names.iter().flat_map(|name| own_zone(name, addresses.clone())).collect())
+}
+
+/// An endpoint is a zone of its own, so the names of real resources still resolve elsewhere.
+fn own_zone(name: &str, addresses: Vec<String>) -> [(String, Kind); 2] {
+    let zone = Zone { id: name.to_owned(), name: name.to_owned(), negative_ttl_s: 1, ..Zone::default() };
+    let records = RecordSet {
+        zone_id: name.to_owned(),
+        name: name.to_owned(),
+        r#type: "A".to_owned(),
+        ttl_s: ENDPOINT_TTL_S,
+        values: addresses,
+        ..RecordSet::default()
     };
-    Some(workload.dns_names.iter().flat_map(entries).collect())
+    [(format!("zone/{name}"), Kind::Zone(zone)), (format!("address/{name}"), Kind::RecordSet(records))]
 }
 
 fn of_task(state: &State, key: TaskKey) -> Option<(String, Kind)> {

@@ -1,5 +1,4 @@
-//! Validates the settings by which a listener authenticates its clients. No client can authenticate here, so edges deny the requests that
-//! these settings protect.
+//! Validates the settings by which a listener authenticates its clients.
 
 use drydock_kit::Origin::{Aws, Gap};
 use drydock_kit::{AwsError, SCHEMA_KEPT_DATA, Scope, State};

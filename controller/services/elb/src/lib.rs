@@ -11,8 +11,8 @@ mod authorization;
 mod balancer_targets;
 mod capacity;
 mod certificates;
+pub mod client_secrets;
 mod conditions;
-mod dns;
 mod edges;
 mod expressions;
 mod functions;
@@ -101,6 +101,7 @@ pub static SERVICE: Service = Service {
         DocumentKind::of::<state::CertificateRow>(),
         DocumentKind::of::<state::CertificateAuthority>(),
         DocumentKind::of::<elasticloadbalancingv2::AddListenerCertificatesOutput>(),
+        DocumentKind::of::<state::ClientSecret>(),
         DocumentKind::of::<state::CookieKey>(),
         DocumentKind::of::<elasticloadbalancingv2::DescribeListenerAttributesOutput>(),
         DocumentKind::of::<elasticloadbalancingv2::Listener>(),
@@ -139,6 +140,6 @@ impl Integration for Balancing {
     }
 
     fn sealed(&self, state: &State) -> Vec<Sealed> {
-        issuing::sealed(state)
+        issuing::sealed(state).into_iter().chain(client_secrets::sealed(state)).collect()
     }
 }

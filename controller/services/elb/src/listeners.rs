@@ -14,7 +14,6 @@ use drydock_state::balancing::associations::{groups_of, settle};
 use drydock_state::balancing::shares::{default_rule, shares};
 
 use crate::actions::ActionContext;
-use crate::arns;
 use crate::authentication::check_mutual_tls;
 use crate::certificates::{check_encryption, forget_certificates, is_encrypted};
 use crate::load_balancers::load_balancer;
@@ -23,6 +22,7 @@ use crate::quotas::LISTENERS_MAX;
 use crate::refusals::{check_range, invalid};
 use crate::rules::{forget_rules, put_default_rule};
 use crate::tags::{forget_tags, keep_tags, tagged};
+use crate::{arns, client_secrets};
 
 /// By which a TLS listener agrees on what is spoken.
 const ALPN: [&str; 5] = ["HTTP1Only", "HTTP2Only", "HTTP2Optional", "HTTP2Preferred", "None"];
@@ -132,6 +132,7 @@ pub(super) fn create_listener(
     let before = groups_of(apply.state, scope, owner);
     apply.put_document(scope, &arn, &made);
     put_default_rule(apply, &arn, actions);
+    client_secrets::keep(apply, &arn, &request.default_actions);
     keep_tags(apply, &arn, tags);
     settle(apply, owner, &before);
     Ok(CreateListenerOutput { listeners: vec![whole(apply.state, scope, made)] })
@@ -182,6 +183,7 @@ pub(super) fn modify_listener(
     let (before, weights) = (groups_of(apply.state, scope, &owner), shares(apply.state, scope, arn));
     apply.put_document(scope, arn, &changed);
     put_default_rule(apply, arn, actions);
+    client_secrets::keep(apply, arn, &request.default_actions);
     settle(apply, &owner, &before);
     apply.note_rule_changed(arn, &weights);
     Ok(ModifyListenerOutput { listeners: vec![whole(apply.state, scope, changed)] })
@@ -230,4 +232,5 @@ pub(super) fn forget_listener(apply: &mut Apply<'_>, arn: &str) {
     forget_tags(apply, arn);
     apply.remove_document::<DescribeListenerAttributesOutput>(scope, arn);
     apply.remove_document::<Listener>(scope, arn);
+    client_secrets::keep(apply, arn, &[]);
 }

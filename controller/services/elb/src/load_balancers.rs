@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use drydock_kit::Origin::{self, Aws};
+use drydock_kit::frontends::free_address;
 use drydock_kit::{Apply, AwsError, Query, SCHEMA_KEPT_DATA, Scope, State, refused, timestamp};
 use drydock_proto::elasticloadbalancingv2::{
     AvailabilityZone, CreateLoadBalancerInput, CreateLoadBalancerOutput, DeleteLoadBalancerInput,
@@ -15,7 +16,6 @@ use drydock_state::balancing::associations::{groups_of, settle};
 
 use crate::arns;
 use crate::arns::check_name;
-use crate::dns::free_address;
 use crate::edges::keep_cookie_key;
 use crate::listeners::forget_listener;
 use crate::load_balancer_attributes::{forget_attributes, is_protected};

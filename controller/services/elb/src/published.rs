@@ -2,15 +2,16 @@
 
 use std::net::SocketAddrV4;
 
+use drydock_kit::frontends::{self, Frontend, FrontendKind};
 use drydock_kit::{Scope, State};
-use drydock_model::published::{Application, Directory, ELB, EXECUTE_API, LAMBDA_URL, Listener};
+use drydock_model::published::{Application, CLOUDFRONT, Directory, ELB, ES, EXECUTE_API, LAMBDA_URL, Listener};
 use drydock_proto::edge::{Gateway, GatewayKind};
 use drydock_proto::elasticloadbalancingv2::{self as elb, LoadBalancer, ProtocolEnum};
 use drydock_state::balancing::shares::rules_of;
 
 use crate::listeners_of;
 
-/// The load balancers and gateways of all regions.
+/// The load balancers, gateways and frontends of all regions.
 #[must_use]
 pub fn directory(state: &State) -> Directory {
     let mut directory = Directory::default();
@@ -20,6 +21,10 @@ pub fn directory(state: &State) -> Directory {
         for gateway in state.documents::<Gateway>(scope, "") {
             directory.add(&of_gateway(scope, gateway));
         }
+    }
+    let has_authority = crate::issuing::authority(state).is_some();
+    for (scope, frontend) in frontends::all(state) {
+        add_frontend(&mut directory, scope, &frontend, has_authority);
     }
     // A namesake in another region must not take over the URL of an older load balancer.
     balancers.sort_by_key(|(_, balancer)| balancer.created_time.map(|time| (time.seconds, time.nanos)));
@@ -45,6 +50,25 @@ pub fn directory(state: &State) -> Directory {
         }
     }
     directory
+}
+
+/// A distribution's viewers count as using HTTPS, as nearly all do on AWS. A search domain's clients need no certificate.
+fn add_frontend(directory: &mut Directory, scope: &Scope, frontend: &Frontend, has_authority: bool) {
+    let with_region = format!("{}.{}", frontend.name, scope.region);
+    let (domain, port, names) = if frontend.kind() == FrontendKind::Distribution {
+        let label = frontend.dns_name.split('.').take(1);
+        (
+            CLOUDFRONT,
+            if has_authority { 443 } else { 80 },
+            label.chain(frontend.aliases.iter().map(String::as_str)).collect(),
+        )
+    } else {
+        (ES, frontends::MACHINE_PORT, vec![frontend.name.as_str(), &with_region])
+    };
+    let listener = frontends::listeners(frontend).into_iter().find(|listener| listener.port == port);
+    if let Some((listener, address)) = listener.zip(socket_address(&frontend.address, port.into())) {
+        directory.add_frontend(domain, &names, &Listener { arn: listener.arn, address, is_tls: listener.is_tls });
+    }
 }
 
 fn of_listener(balancer: &LoadBalancer, listener: &elb::Listener) -> Option<Listener> {

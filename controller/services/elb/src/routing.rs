@@ -200,7 +200,7 @@ fn listener(state: &State, scope: &Scope, found: elb::Listener) -> Listener {
         extended_rules,
         certificates: certificates_of(state, scope, &found).into_iter().map(named).collect(),
         listener: Some(found),
-        gateway: None,
+        ..Listener::default()
     }
 }
 
@@ -210,12 +210,18 @@ fn is_extended(rule: &elb::Rule) -> bool {
         || rule.conditions.iter().any(|condition| !expressions::of_condition(condition).is_empty())
 }
 
-fn rule_for_older_edges() -> elb::Rule {
+/// The only rule that an edge of an earlier release sees of a listener which it can't serve.
+#[must_use]
+pub fn rule_for_older_edges() -> elb::Rule {
+    refusing_rule(503, "This edge is too old for the listener's settings. Upgrade Drydock on its machine.")
+}
+
+/// A default rule that answers with a status and a text.
+#[must_use]
+pub fn refusing_rule(status: u16, text: &str) -> elb::Rule {
     let response = elb::FixedResponseActionConfig {
-        status_code: Some("503".to_owned()),
-        message_body: Some(
-            "This edge is too old for the listener's settings. Upgrade Drydock on its machine.\n".to_owned(),
-        ),
+        status_code: Some(status.to_string()),
+        message_body: Some(format!("{text}\n")),
         content_type: None,
     };
     let action = elb::Action {

@@ -13,7 +13,6 @@ use drydock_state::balancing::associations::{groups_of, settle};
 use drydock_state::balancing::shares::{default_rule, order, rules_of, shares};
 
 use crate::actions::ActionContext;
-use crate::arns;
 use crate::conditions::conditions;
 use crate::expressions::check_transforms;
 use crate::listeners::listener;
@@ -22,6 +21,7 @@ use crate::pages::page;
 use crate::quotas::RULES_MAX;
 use crate::refusals::{check_range, invalid, missing, reworded};
 use crate::tags::{forget_tags, keep_tags, tagged};
+use crate::{arns, client_secrets};
 
 /// What answers have in place of a priority.
 const DEFAULT: &str = "default";
@@ -121,6 +121,7 @@ pub(super) fn create_rule(apply: &mut Apply<'_>, request: &CreateRuleInput) -> R
     };
     let before = groups_of(apply.state, scope, owner);
     put(apply, &made);
+    client_secrets::keep(apply, arn, &request.actions);
     keep_tags(apply, made.rule_arn(), tags);
     settle(apply, owner, &before);
     Ok(CreateRuleOutput { rules: vec![made] })
@@ -158,6 +159,7 @@ pub(super) fn modify_rule(apply: &mut Apply<'_>, request: &ModifyRuleInput) -> R
     let owner = load_balancer.load_balancer_arn();
     let (before, weights) = (groups_of(apply.state, scope, owner), shares(apply.state, scope, arn));
     put(apply, &changed);
+    client_secrets::keep(apply, arn, &request.actions);
     settle(apply, owner, &before);
     apply.note_rule_changed(arn, &weights);
     Ok(ModifyRuleOutput { rules: vec![changed] })
@@ -171,6 +173,7 @@ pub(super) fn delete_rule(apply: &mut Apply<'_>, request: &DeleteRuleInput) -> R
     let owner = load_balancer_of(arn);
     let before = groups_of(apply.state, scope, &owner);
     forget(apply, arn);
+    client_secrets::keep(apply, arn, &[]);
     settle(apply, &owner, &before);
     Ok(DeleteRuleOutput::default())
 }

@@ -1,47 +1,34 @@
-//! The leader's step before a write enters the log: it compiles regular expressions, drops client secrets, seals the keys of
+//! The leader's step before a write enters the log: it compiles regular expressions, seals client secrets and the keys of
 //! certificates, and checks stickiness.
 
 use drydock_kit::Origin::Aws;
 use drydock_kit::{AwsError, Leader, SCHEMA_KEPT_DATA, Write};
 use drydock_proto::elasticloadbalancingv2::{
-    Action, CreateListenerInput, CreateRuleInput, ModifyListenerInput, ModifyRuleInput,
-    ModifyTargetGroupAttributesInput, RuleCondition, RuleTransform,
+    CreateListenerInput, CreateRuleInput, ModifyListenerInput, ModifyRuleInput, ModifyTargetGroupAttributesInput,
+    RuleCondition, RuleTransform,
 };
 use regex::bytes::RegexBuilder;
 
-use crate::actions::lacks;
 use crate::proto::acm::ImportCertificateRequest;
 use crate::refusals::invalid;
-use crate::{acm, conditions, expressions, target_group_attributes};
+use crate::{acm, client_secrets, conditions, expressions, target_group_attributes};
 
 /// Bytes of a compiled expression. A larger expression is refused.
 const COMPILED_BYTES_MAX: usize = 256 * 1_024;
 
 pub(crate) fn on_leader(leader: &Leader<'_>, write: &mut Write<'_>) -> Result<(), AwsError> {
     write.edit(|request: &mut ImportCertificateRequest| acm::seal_import(leader, request))?;
-    write.edit(|request: &mut CreateListenerInput| drop_secrets(&mut request.default_actions))?;
-    write.edit(|request: &mut ModifyListenerInput| drop_secrets(&mut request.default_actions))?;
+    write.edit(|request: &mut CreateListenerInput| client_secrets::seal(leader, &mut request.default_actions))?;
+    write.edit(|request: &mut ModifyListenerInput| client_secrets::seal(leader, &mut request.default_actions))?;
     write.edit(|request: &mut CreateRuleInput| {
         check_syntax(&request.conditions, &request.transforms)?;
-        drop_secrets(&mut request.actions)
+        client_secrets::seal(leader, &mut request.actions)
     })?;
     write.edit(|request: &mut ModifyRuleInput| {
         check_syntax(&request.conditions, &request.transforms)?;
-        drop_secrets(&mut request.actions)
+        client_secrets::seal(leader, &mut request.actions)
     })?;
     write.edit(|request: &mut ModifyTargetGroupAttributesInput| target_group_attributes::screen(leader, request))
-}
-
-/// AWS never returns a client secret, and nothing here uses it.
-fn drop_secrets(actions: &mut [Action]) -> Result<(), AwsError> {
-    for config in actions.iter_mut().filter_map(|action| action.authenticate_oidc_config.as_mut()) {
-        if config.client_secret().is_empty() && !config.use_existing_client_secret() {
-            return Err(lacks("authenticate-oidc", "ClientSecret"));
-        }
-        config.client_secret = None;
-        config.use_existing_client_secret = Some(true);
-    }
-    Ok(())
 }
 
 fn check_syntax(conditions: &[RuleCondition], transforms: &[RuleTransform]) -> Result<(), AwsError> {

@@ -5,7 +5,7 @@ use drydock_kit::stored::{Descriptions, Kind, Setting, Source};
 use drydock_proto::elasticloadbalancingv2::Rule;
 use serde_json::{Value, json};
 
-const NO_SIGN_IN: &str = "nobody can sign in, so requests get 401 unless OnUnauthenticatedRequest is allow";
+const NO_COGNITO: &str = "there is no user pool, so only the users in drydock.yaml can sign in, under `drydock dev`";
 const NO_TOKENS: &str = "no token can be validated, so all requests get 401";
 
 pub(crate) const KINDS: &[Kind] = &[
@@ -40,8 +40,7 @@ pub(crate) const KINDS: &[Kind] = &[
         id: "ListenerArn",
         name: "ListenerArn",
         settings: &[
-            Setting::at("DefaultActions.AuthenticateOidcConfig", NO_SIGN_IN),
-            Setting::at("DefaultActions.AuthenticateCognitoConfig", NO_SIGN_IN),
+            Setting::at("DefaultActions.AuthenticateCognitoConfig", NO_COGNITO),
             Setting::at("DefaultActions.JwtValidationConfig", NO_TOKENS),
             Setting::at("MutualAuthentication.Mode", "no client certificate is read, so all requests get 403")
                 .unless(&["off"]),
@@ -53,8 +52,7 @@ pub(crate) const KINDS: &[Kind] = &[
         id: "RuleArn",
         name: "RuleArn",
         settings: &[
-            Setting::at("Actions.AuthenticateOidcConfig", NO_SIGN_IN),
-            Setting::at("Actions.AuthenticateCognitoConfig", NO_SIGN_IN),
+            Setting::at("Actions.AuthenticateCognitoConfig", NO_COGNITO),
             Setting::at("Actions.JwtValidationConfig", NO_TOKENS),
         ],
     },

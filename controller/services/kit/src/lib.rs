@@ -6,6 +6,7 @@
 pub mod activation;
 pub mod authorization;
 pub mod blobs;
+pub mod frontends;
 pub mod functions;
 pub mod gateways;
 pub mod keyring;

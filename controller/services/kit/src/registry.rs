@@ -24,6 +24,7 @@ use crate::{Leader, Write};
 static SHARED: Service = Service {
     internal: &[(crate::functions::REPLY, |_, reply| Ok(Outcome::Answered(reply.to_vec())))],
     kinds: &[
+        DocumentKind::of::<drydock_proto::edge::Frontend>(),
         DocumentKind::of::<drydock_proto::edge::Gateway>(),
         DocumentKind::of::<drydock_state::deleted_providers::DeletedCapacityProvider>(),
     ],

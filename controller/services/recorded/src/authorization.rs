@@ -1,37 +1,16 @@
 //! The IAM actions and resources of the services whose resources are recorded.
 
 use drydock_kit::authorization::Source::{self, Arns, Custom, Ids, Names, Stored};
-use drydock_kit::authorization::{
-    ApiRequest, ArnForm, Authorization, FormerPermission, Permission, Row, last_segment, on,
-};
+use drydock_kit::authorization::{ApiRequest, Authorization, Row, last_segment, on};
 
 use crate::{efs, wafv2, xray};
 
 pub(crate) const APIS: &[Authorization] = &[
-    Authorization {
-        arns: ArnForm::WithoutRegion,
-        complete: without_tags,
-        ..Authorization::new("cloudfront", CLOUDFRONT)
-    },
     Authorization::new("codestar-connections", CONNECTIONS),
     Authorization { prefix: "elasticfilesystem", ..Authorization::new("efs", EFS) },
     Authorization::new("redshift", REDSHIFT),
     Authorization::new("wafv2", WAF),
     Authorization::new("xray", X_RAY),
-];
-
-const CLOUDFRONT: &[Row] = &[
-    on("*Invalidation", &[Names("distribution/", "DistributionId")]),
-    on("*Resource", &[Arns("Resource")]),
-    on("Create* List* *KeyGroup *MonitoringSubscription *PublicKey", &[]),
-    on("*Distribution GetDistributionConfig", &[Names("distribution/", "Id")]),
-    on("*CachePolicy", &[Names("cache-policy/", "Id")]),
-    on("*OriginAccessIdentity", &[Names("origin-access-identity/", "Id")]),
-    on("*Function", &[Names("function/", "Name")]),
-    on("*OriginAccessControl", &[Names("origin-access-control/", "Id")]),
-    on("*OriginRequestPolicy", &[Names("origin-request-policy/", "Id")]),
-    on("*ResponseHeadersPolicy", &[Names("response-headers-policy/", "Id")]),
-    on("*VpcOrigin", &[Names("vpcorigin/", "Id")]),
 ];
 
 const CONNECTIONS: &[Row] = &[
@@ -81,15 +60,6 @@ const X_RAY: &[Row] = &[
     on("*SamplingRule", &[Custom(sampling_rules)]),
     on("*Resource", &[Arns("ResourceARN")]),
 ];
-
-/// IAM has one action for both ways to create a distribution.
-fn without_tags(request: &ApiRequest<'_>, permission: &mut Permission) {
-    if request.operation == "CreateDistributionWithTags" {
-        permission.policy_action = Some("cloudfront:CreateDistribution".to_owned());
-        permission.former =
-            Some(FormerPermission { action: permission.action.clone(), resources: permission.resources.clone() });
-    }
-}
 
 fn file_system_of_mount_target(request: &ApiRequest<'_>) -> Vec<String> {
     Vec::from_iter(

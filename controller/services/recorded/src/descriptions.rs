@@ -3,19 +3,12 @@
 
 use drydock_kit::table::template::text;
 use drydock_kit::table::{Described, Members, Records};
-use drydock_state::query::catalog::{Entry, Reference};
+use drydock_state::query::catalog::Entry;
 
-use crate::{cloudfront, wafv2};
+use crate::wafv2;
 
-pub(crate) const DESCRIBED: &[Described] = &[
-    Described { service: &cloudfront::TABLE, kind: "distribution", is_notable: true, describe: distribution },
-    Described { service: &wafv2::TABLE, kind: "web ACL association", is_notable: true, describe: firewall },
-];
-
-fn distribution(_: &Records<'_>, members: &Members) -> Entry {
-    let host = text(members, "DomainName");
-    Entry::new(text(members, "Id"), format!("nothing answers at {host}"), vec![Reference::Host(host.to_owned())])
-}
+pub(crate) const DESCRIBED: &[Described] =
+    &[Described { service: &wafv2::TABLE, kind: "web ACL association", is_notable: true, describe: firewall }];
 
 fn firewall(_: &Records<'_>, members: &Members) -> Entry {
     let name = text(members, "WebACLArn").rsplit('/').nth(1).unwrap_or_default();

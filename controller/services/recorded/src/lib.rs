@@ -2,7 +2,6 @@
 //! and has no other effect. Each service is a table (`drydock_kit::table`).
 
 mod authorization;
-mod cloudfront;
 mod codestar_connections;
 mod descriptions;
 mod efs;
@@ -26,18 +25,10 @@ use drydock_proto::ssm::{ResourceTypeForTagging, Tag};
 
 /// The recorded services.
 pub static SERVICE: Service = Service {
-    tables: &[
-        &redshift::TABLE,
-        &efs::TABLE,
-        &wafv2::TABLE,
-        &cloudfront::TABLE,
-        &codestar_connections::TABLE,
-        &xray::TABLE,
-        &ssm::TABLE,
-    ],
+    tables: &[&redshift::TABLE, &efs::TABLE, &wafv2::TABLE, &codestar_connections::TABLE, &xray::TABLE, &ssm::TABLE],
     integration: Some(&Recorded),
     described: descriptions::DESCRIBED,
-    resource_types: &[cloudfront::TYPES, ssm::TYPES, resource_types::TYPES],
+    resource_types: &[ssm::TYPES, resource_types::TYPES],
     restrictions: &[&policy_rules::FILE_SYSTEM, &policy_rules::SECRET],
     stored: stored::KINDS,
     taggable: tagged::TAGGABLE,

@@ -6,12 +6,9 @@ use drydock_kit::table::rows::set;
 use serde_json::{Value, json};
 
 const EXCEPTIONS: Exceptions = Exceptions {
-    missing: "AccessPointNotFound AssociationDoesNotExist EntityNotFound FileSystemNotFound InvalidDocument MountTargetNotFound \
-        NoSuchCachePolicy NoSuchCloudFrontOriginAccessIdentity NoSuchDistribution NoSuchFunctionExists \
-        NoSuchMonitoringSubscription NoSuchOriginAccessControl NoSuchOriginRequestPolicy NoSuchPublicKey \
-        NoSuchResource NoSuchResponseHeadersPolicy ResourceNotFoundException WAFNonexistentItemException",
-    in_use: "CachePolicyInUse CannotDeleteEntityWhileInUse FileSystemInUse FunctionInUse OriginRequestPolicyInUse \
-        PublicKeyInUse ResourceInUse ResponseHeadersPolicyInUse",
+    missing: "AccessPointNotFound AssociationDoesNotExist FileSystemNotFound InvalidDocument MountTargetNotFound \
+        ResourceNotFoundException WAFNonexistentItemException",
+    in_use: "FileSystemInUse",
     existing: "DuplicateDocumentContent",
 };
 

@@ -1,7 +1,7 @@
 //! The stored-only settings of file systems, and the recorded resources that an application may rely on.
 
+use drydock_kit::Reader;
 use drydock_kit::stored::{Descriptions, Kind, Setting, Source};
-use drydock_kit::{Reader, Unreadable};
 use serde_json::{Value, json};
 
 pub(crate) const KINDS: &[Kind] = &[
@@ -37,13 +37,6 @@ pub(crate) const KINDS: &[Kind] = &[
         name: "Name",
         settings: &[Setting::resource("no request is inspected or logged")],
     },
-    Kind {
-        resource_type: "AWS::CloudFront::Distribution",
-        source: Source::Global(distributions),
-        id: "Id",
-        name: "DomainName",
-        settings: &[Setting::resource("no content is served, so its policies and functions aren't applied")],
-    },
 ];
 
 fn file_systems(reader: &Reader<'_>) -> Descriptions {
@@ -60,33 +53,17 @@ fn file_systems(reader: &Reader<'_>) -> Descriptions {
 }
 
 fn web_acls(reader: &Reader<'_>) -> Descriptions {
-    let in_scope = |scope: &str| {
-        list_by_marker(reader, "wafv2:ListWebACLs", json!({ "Scope": scope }), "", ["WebACLs", "NextMarker"])
-    };
+    let in_scope = |scope: &str| list_web_acls(reader, json!({ "Scope": scope }));
     Ok([in_scope("REGIONAL")?, in_scope("CLOUDFRONT")?].concat())
 }
 
-fn distributions(reader: &Reader<'_>) -> Descriptions {
-    list_by_marker(reader, "cloudfront:ListDistributions", json!({}), "/DistributionList", ["Items", "Marker"])
-}
-
-/// Collects the lists whose pages [`Account::list`] can't follow. The page is at `pointer`, and the request's field `marker` takes the
-/// page's `NextMarker`.
-fn list_by_marker(
-    reader: &Reader<'_>,
-    operation: &str,
-    mut request: Value,
-    pointer: &str,
-    [list, marker]: [&str; 2],
-) -> Descriptions {
+/// [`Reader::list`] can't follow these pages, because the request's field has the same name as the response's.
+fn list_web_acls(reader: &Reader<'_>, mut request: Value) -> Descriptions {
     let mut items = Vec::new();
     loop {
-        let response: Value = reader.read(operation, &request)?;
-        let page = response
-            .pointer(pointer)
-            .ok_or_else(|| Unreadable::Malformed(operation.to_owned(), format!("{pointer} is missing")))?;
-        items.extend_from_slice(drydock_kit::resources::items(&page[list]));
+        let page: Value = reader.read("wafv2:ListWebACLs", &request)?;
+        items.extend_from_slice(drydock_kit::resources::items(&page["WebACLs"]));
         let Some(next) = page.get("NextMarker") else { return Ok(items) };
-        request[marker] = next.clone();
+        request["NextMarker"] = next.clone();
     }
 }

@@ -2,12 +2,11 @@
 
 use drydock_kit::table::Records;
 use drydock_kit::table::rows::text;
-use drydock_kit::taggable::{Notation, Resources, Retagging, Taggable, tagged};
+use drydock_kit::taggable::{Notation, Resources, Taggable, tagged};
 use drydock_kit::{Query, Tagged};
 use drydock_model::arn::partition;
-use serde_json::{Value, json};
 
-use crate::{cloudfront, codestar_connections, efs, redshift, ssm, wafv2, xray};
+use crate::{codestar_connections, efs, redshift, ssm, wafv2, xray};
 
 const SSM: Taggable =
     Taggable::new("ssm", Notation::usual("ResourceId")).written_by("AddTagsToResource", "RemoveTagsFromResource");
@@ -20,7 +19,6 @@ pub(crate) const TAGGABLE: &[Taggable] = &[
         resources: Resources::Table(&wafv2::TABLE, |path| Some(path.split('/').take(2).collect::<Vec<_>>().join("/"))),
         ..Taggable::table("wafv2", &wafv2::TABLE)
     },
-    Taggable { request: cloudfront_request, has_short_arns: true, ..Taggable::table("cloudfront", &cloudfront::TABLE) },
     Taggable::table("codestar-connections", &codestar_connections::TABLE),
     Taggable::table("xray", &xray::TABLE),
     Taggable {
@@ -32,11 +30,6 @@ pub(crate) const TAGGABLE: &[Taggable] = &[
         ..SSM.under("association/").listed_by(|query| of_ssm(query, "association", "AssociationId"))
     },
 ];
-
-fn cloudfront_request(retagging: &Retagging<'_>) -> Value {
-    let (field, items) = retagging.field();
-    json!({ "Resource": retagging.arn, field: { "Items": items } })
-}
 
 /// These resources have no field for their ARN.
 fn of_ssm(&Query { state, scope, .. }: &Query<'_>, kind: &str, id_field: &str) -> Vec<Tagged> {

@@ -1,4 +1,4 @@
-//! Recorded resources that stand in front of an application: WAF and CloudFront.
+//! Recorded resources that stand in front of an application: WAF.
 
 use drydock_state::command::SCHEMA_CALLS;
 use drydock_world::{ask_as_controller, done, refused};
@@ -46,38 +46,9 @@ fn a_web_acl_is_replaced_under_its_lock_token_and_held_by_its_load_balancer() {
 }
 
 #[test]
-fn a_distribution_is_deleted_only_when_it_is_disabled_and_with_its_etag() {
-    let w = &mut crate::world();
-    let config = |enabled: bool| {
-        json!({ "DistributionConfig": {
-            "CallerReference": "a", "Enabled": enabled, "Comment": "", "Origins": { "Quantity": 0, "Items": [] },
-            "DefaultCacheBehavior": { "TargetOriginId": "o", "ViewerProtocolPolicy": "allow-all" },
-        } })
-    };
-    let tags = json!({ "Tags": { "Items": [{ "Key": "team", "Value": "web" }] } });
-    let create = json!({ "DistributionConfigWithTags": with(&config(true), &tags) });
-    let made = done(w, "cloudfront:CreateDistributionWithTags", create);
-    refused(w, "cloudfront:CreateDistribution", config(true), "DistributionAlreadyExists");
-    assert_eq!(done(w, "cloudfront:ListTagsForResource", json!({ "Resource": made["Distribution"]["ARN"] })), tags);
-    let listed = done(w, "cloudfront:ListDistributions", json!({}))["DistributionList"]["Items"][0].take();
-    assert_eq!((&listed["Id"], &listed["Enabled"]), (&made["Distribution"]["Id"], &json!(true)));
-
-    let named = json!({ "Id": listed["Id"], "IfMatch": made["ETag"] });
-    refused(w, "cloudfront:DeleteDistribution", named.clone(), "DistributionNotDisabled");
-    let mut renamed = config(true);
-    renamed["DistributionConfig"]["CallerReference"] = json!("b");
-    refused(w, "cloudfront:UpdateDistribution", with(&named, &renamed), "IllegalUpdate");
-    let changed = done(w, "cloudfront:UpdateDistribution", with(&named, &config(false)));
-    assert_eq!(changed["Distribution"]["DomainName"], listed["DomainName"]);
-    refused(w, "cloudfront:DeleteDistribution", named, "PreconditionFailed");
-    done(w, "cloudfront:DeleteDistribution", json!({ "Id": listed["Id"], "IfMatch": changed["ETag"] }));
-    refused(w, "cloudfront:GetDistribution", json!({ "Id": listed["Id"] }), "NoSuchDistribution");
-}
-
-#[test]
 fn entries_that_the_last_release_applies_too_create_none_of_the_newer_kinds() {
     let w = &mut crate::world().at_schema(SCHEMA_CALLS);
-    let writes = ["wafv2:CreateIPSet", "cloudfront:CreateDistribution", "codestar-connections:CreateConnection"];
+    let writes = ["wafv2:CreateIPSet", "codestar-connections:CreateConnection"];
     for operation in writes.into_iter().chain(["iam:CreateUser", "autoscaling:CreateLaunchConfiguration"]) {
         let refusal = ask_as_controller(w, operation, &json!({})).unwrap_err();
         assert!(refusal.starts_with("UnknownOperationException"), "{refusal}");

@@ -149,7 +149,7 @@ impl Address {
                 crate::limits::FUNCTION_REQUEST_BYTES_MAX
             }
             (Ok("ecr"), "UploadLayerPart") => crate::limits::LAYER_PART_REQUEST_BYTES_MAX,
-            (Ok("dynamodb" | "firehose" | "kinesis"), _) => crate::limits::DATA_REQUEST_BYTES_MAX,
+            (Ok("dynamodb" | "firehose" | "kinesis" | "ses"), _) => crate::limits::DATA_REQUEST_BYTES_MAX,
             _ => crate::limits::API_MESSAGE_BYTES_MAX,
         }
     }

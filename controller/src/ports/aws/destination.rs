@@ -10,14 +10,16 @@ use super::{address, scope, services};
 const NAME_CHARS_MAX: usize = 64;
 
 /// Services of which something acts here, and another cloud has more. RDS always stays, because it names Drydock's subnets.
-const IN_PART: [&str; 21] = [
+const IN_PART: [&str; 24] = [
     "apigateway",
     "application-autoscaling",
     "cloudformation",
+    "cloudfront",
     "codebuild",
     "codepipeline",
     "dynamodb",
     "elasticache",
+    "es",
     "events",
     "firehose",
     "kinesis",
@@ -28,6 +30,7 @@ const IN_PART: [&str; 21] = [
     "s3",
     "scheduler",
     "servicediscovery",
+    "ses",
     "sns",
     "sqs",
     "states",

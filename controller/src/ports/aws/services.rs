@@ -74,8 +74,8 @@ pub(super) fn of_forms(signing: &str) -> Option<(Protocol, &'static Service)> {
 
 /// The service that signs by this name, where method and path say what it is asked, and its protocol.
 pub(super) fn of_rest(signing: &str, path: &str) -> Option<(Protocol, &'static Service)> {
-    // Both of API Gateway's APIs sign by one name.
-    let package = (signing == "apigateway" && path.starts_with("/v2/")).then_some("apigatewayv2");
+    // Both of API Gateway's APIs sign by one name, and so do those of SES.
+    let package = path.starts_with("/v2/").then(|| format!("{signing}v2"));
     let service = package
         .and_then(|package| SERVICES.iter().find(|service| service.package == package))
         .or_else(|| signed(signing))?;

@@ -1,8 +1,6 @@
 //! The requests whose bodies may be too large to hold, and go to and from the disk part by part: those of S3 and of the registry. Says
 //! which these are, and has what both need of HTTP.
 
-use std::ops::Range;
-
 use axum::extract::Request;
 use axum::http::HeaderMap;
 use axum::middleware::Next;
@@ -11,6 +9,7 @@ use percent_encoding::percent_decode_str;
 
 use super::destination::Destination;
 use super::{Port, registry, s3};
+pub(super) use drydock_controller_hooks::storage::ranges::{content_range, range};
 
 /// Before any route, and after what is handed on.
 pub(super) async fn first(port: &Port, request: Request, next: Next) -> Response {
@@ -37,22 +36,4 @@ pub(super) fn header<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> 
 pub(super) fn parameter(query: &str, name: &str) -> Option<String> {
     let value = query.split('&').find_map(|pair| pair.strip_prefix(name)?.strip_prefix('='))?;
     Some(percent_decode_str(value).decode_utf8_lossy().into_owned())
-}
-
-/// The bytes of so many that a `Range` header asks for: none where it begins behind them. `None` where it isn't one range, which HTTP
-/// lets a server answer with all.
-pub(super) fn range(asked: &str, size: u64) -> Option<Range<u64>> {
-    match asked.strip_prefix("bytes=")?.split_once('-')? {
-        ("", last) => Some(size.saturating_sub(last.parse().ok()?)..size),
-        (first, "") => Some(first.parse().ok()?..size),
-        (first, last) => {
-            let (first, last): (u64, u64) = (first.parse().ok()?, last.parse().ok()?);
-            (first <= last).then(|| first..last.saturating_add(1).min(size))
-        }
-    }
-}
-
-/// What `Content-Range` says of some bytes of so many.
-pub(super) fn content_range(range: &Range<u64>, size: u64) -> String {
-    format!("bytes {}-{}/{size}", range.start, range.end.saturating_sub(1))
 }

@@ -5,20 +5,17 @@ mod invocations;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use drydock_access::outside::Policies;
-use drydock_access::{Trust, members};
 use drydock_controller_hooks::apigateway::issuers;
-use drydock_controller_hooks::apigateway::registries::Registries;
-use drydock_controller_hooks::holds;
+use drydock_controller_hooks::edges::{Tables, objects, sign_in};
 use drydock_controller_hooks::host::caller::Caller;
-use drydock_controller_hooks::host::view::Version;
 use drydock_elb::routing;
 use drydock_proto::control::control_client::ControlClient;
 use drydock_proto::control::{DescribeEdgesRequest, Edge};
 use drydock_proto::edge::edge_control_server::EdgeControl;
 use drydock_proto::edge::edge_message::Message;
 use drydock_proto::edge::{
-    EdgeMessage, GetSigningKeysRequest, GetSigningKeysResponse, InvokeFunctionRequest, InvokeFunctionResponse, Table,
+    EdgeMessage, FetchObjectRequest, GetSigningKeysRequest, GetSigningKeysResponse, InvokeFunctionRequest,
+    InvokeFunctionResponse, ObjectPart, OpenSessionRequest, Table, UserSession,
 };
 use drydock_proto::elasticloadbalancingv2::TargetHealthStateEnum as State;
 use drydock_proto::raft::Measurements;
@@ -48,6 +45,7 @@ pub(crate) struct EdgeApi {
 impl EdgeControl for EdgeApi {
     type SessionStream = BoxStream<'static, Result<Table, Status>>;
     type InvokeFunctionsStream = BoxStream<'static, Result<InvokeFunctionResponse, Status>>;
+    type FetchObjectStream = BoxStream<'static, Result<ObjectPart, Status>>;
 
     async fn session(&self, request: Request<Streaming<EdgeMessage>>) -> Result<Response<Self::SessionStream>, Status> {
         self.core.takes_part()?;
@@ -78,6 +76,17 @@ impl EdgeControl for EdgeApi {
         }
         let key_set = Box::pin(issuers::key_set(&issuer)).await.map_err(Status::unavailable)?;
         Ok(Response::new(GetSigningKeysResponse { key_set }))
+    }
+
+    async fn fetch_object(
+        &self,
+        request: Request<FetchObjectRequest>,
+    ) -> Result<Response<Self::FetchObjectStream>, Status> {
+        objects::fetch(self.core.host(), request.into_inner()).await.map(Response::new)
+    }
+
+    async fn open_session(&self, request: Request<OpenSessionRequest>) -> Result<Response<UserSession>, Status> {
+        sign_in::open_session(self.core.host(), request.into_inner()).await.map(Response::new)
     }
 
     async fn invoke_function(
@@ -152,56 +161,13 @@ async fn wake(core: &Arc<Core>, group: &str) {
 /// Sends the table, and then each change. An edge that takes no changes gets the whole table each time.
 async fn send_tables(core: &Core, takes_changes: bool, to: &mpsc::Sender<Result<Table, Status>>) {
     let mut newest = core.view.subscribe();
-    let mut sent: Option<Arc<Version>> = None;
-    let mut admitted = None;
-    let mut registries = Registries::default();
-    let mut closed_listeners = BTreeSet::new();
-    let mut policies = Policies::default();
+    let mut tables = Tables::default();
     loop {
         newest.mark_unchanged();
-        let now = core.view.now();
-        let trust = Trust::of(&now.state);
-        let wants_spans = core.services.traces.wants_own_spans(&now.state);
-        let admission = Some((trust.required, trust.edges_version, wants_spans));
-        if std::mem::replace(&mut admitted, admission) != admission {
-            sent = None;
-        }
-        let closed_now = core.services.like_aws.closed_listeners(&now.state);
-        if closed_now != closed_listeners {
-            closed_listeners = closed_now;
-            sent = None;
-        }
-        let policies_now = Policies::of(&now.state);
-        if policies_now != policies {
-            policies = policies_now;
-            sent = None;
-        }
-        let due = match sent.replace(Arc::clone(&now)) {
-            Some(earlier) => {
-                let mut change = routing::changes(&earlier.state, &now.state);
-                registries.add_changes(&earlier.state, &now.state, &mut change);
-                change
-            }
-            None => Some(routing::table(&now.state)),
-        };
-        if let Some(table) = due {
-            let table = if table.is_change && !takes_changes { routing::table(&now.state) } else { table };
-            let mut table = Table { number: now.index, cluster: hex(core.fingerprint), ..table };
-            if !table.is_change {
-                registries.add_all(&now.state, &mut table);
-                (table.admission, table.wants_spans) = (members::admission(&now.state), wants_spans);
-            }
-            holds::omit_targets(&mut table, &policies);
-            drydock_controller_hooks::like_aws::omit_listeners(&mut table, &closed_listeners);
-            core.services.certificates.complete(&core.vault, &now.state, &mut table);
-            let listeners = table.load_balancers.iter().flat_map(|balancer| &balancer.listeners);
-            if listeners.flat_map(|listener| &listener.certificates).any(|certificate| certificate.key.is_empty()) {
-                // This controller may get the key for secrets later, so the next version brings the whole table again.
-                sent = None;
-            }
-            if to.send(Ok(table)).await.is_err() {
-                return;
-            }
+        if let Some(table) = tables.next(core, &core.view.now(), takes_changes)
+            && to.send(Ok(Table { cluster: hex(core.fingerprint), ..table })).await.is_err()
+        {
+            return;
         }
         // What changes at the same time is sent at once.
         tokio::time::sleep(EDGE_TABLE_PAUSE).await;

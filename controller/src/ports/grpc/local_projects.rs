@@ -73,6 +73,10 @@ impl LocalProjects for LocalProjectsApi {
         let policy = policy.as_ref().ok_or_else(absence)?;
         outside::validate(policy).map_err(ApiError::from)?;
         let caller = self.admit(&request, "drydock:PutOutsidePolicy", project)?;
+        if !policy.local_users.is_empty() && self.core.is_closed() {
+            let text = "a closed cluster has no local sign-in, so remove `users` from drydock.yaml";
+            return Err(Status::failed_precondition(text));
+        }
         // Every run of `drydock dev` states its policy, and only a change may end an upgrade.
         let version = self.core.read_strong().await?;
         if Policies::of(&version.state).get(project) == Some(policy) {

@@ -2,6 +2,7 @@
 
 pub mod arns;
 pub mod associations;
+pub mod frontends;
 pub mod gateways;
 pub mod groups;
 pub mod health;

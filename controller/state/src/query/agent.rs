@@ -124,6 +124,7 @@ fn assigned(state: &State, arns: Arns<'_>, row: &TaskRow) -> agent::AssignedTask
         has_fargate_restrictions: false,
         local_overrides: BTreeMap::new(),
         withholds_registry_logins: false,
+        root_certificate: String::new(),
         access_point_roots: access_points(state, row).map(|(volume, (root, _))| (volume, root)).collect(),
         access_point_creations: access_points(state, row)
             .filter_map(|(volume, (_, how))| Some((volume, how?)))
@@ -242,7 +243,8 @@ fn rules_of<'a>(state: &'a State, row: &TaskRow) -> Option<Vec<&'a Rules>> {
 
 fn ingress(state: &State, row: &TaskRow, groups: &[&Rules]) -> Vec<agent::IngressRule> {
     let unique: BTreeSet<&Ingress> = groups.iter().flat_map(|group| &group.ingress).collect();
-    let from_balancers = by_balancers(state, row, &unique);
+    let mut from_balancers = by_balancers(state, row, &unique);
+    from_balancers.extend(balancing::frontends::ingress_of_engine(row));
     unique.into_iter().chain(&from_balancers).map(rule).collect()
 }
 

@@ -236,6 +236,7 @@ fn what_an_agent_is_told() {
             local_overrides: {},
             ebs_volume: None,
             withholds_registry_logins: false,
+            root_certificate: "",
         }"#]]
     .assert_eq(&text);
     let digest = agent::manifest_digest(&world.state, instance);

@@ -1,5 +1,5 @@
-//! Listeners and rules that authenticate their clients. An edge has no identity provider and verifies no client certificate, so every
-//! client is unauthenticated.
+//! Listeners and rules whose authentication an edge can't carry out: mutual TLS, the validation of tokens, and a sign-in without a
+//! provider. All their clients are unauthenticated.
 
 use drydock_proto::elasticloadbalancingv2::{
     Action, ActionTypeEnum, AuthenticateCognitoActionConditionalBehaviorEnum as CognitoBehavior,
@@ -9,6 +9,9 @@ use drydock_proto::json::WireEnum as _;
 use http::StatusCode;
 
 use crate::rule::FixedResponse;
+
+const UNSUPPORTED: &str = "Drydock can't authenticate clients in that way.";
+const LOCAL_USERS: &str = "Under `drydock dev`, the `users` of drydock.yaml can sign in.";
 
 /// Whether an action authenticates clients, but lets the others pass too.
 pub(crate) fn is_optional(action: &Action) -> bool {
@@ -26,17 +29,31 @@ pub(crate) fn denial_by_action(action: &Action) -> Option<FixedResponse> {
     if routes || is_optional(action) {
         return None;
     }
-    let kind = ActionTypeEnum::spelling(action.r#type().into()).unwrap_or("unknown");
-    Some(denial(StatusCode::UNAUTHORIZED, &format!("the listener's rule has an action of the type {kind}")))
+    let cause = match action.r#type() {
+        ActionTypeEnum::AuthenticateCognito => {
+            format!("the listener's rule signs users in with Cognito, which Drydock lacks. {LOCAL_USERS}")
+        }
+        ActionTypeEnum::AuthenticateOidc => {
+            format!(
+                "the cluster lacks the client secret of the listener's rule. Set the rule's actions again. {LOCAL_USERS}"
+            )
+        }
+        other => {
+            let kind = ActionTypeEnum::spelling(other.into()).unwrap_or("unknown");
+            format!("the listener's rule has an action of the type {kind}, and {UNSUPPORTED}")
+        }
+    };
+    Some(denial(StatusCode::UNAUTHORIZED, &cause))
 }
 
 /// The response to all requests of a listener with mutual TLS.
 pub(crate) fn denial_by_listener(listener: &Listener) -> Option<FixedResponse> {
     let mode = listener.mutual_authentication.as_ref()?.mode();
-    (!matches!(mode, "" | "off")).then(|| denial(StatusCode::FORBIDDEN, "the listener has mutual TLS"))
+    (!matches!(mode, "" | "off"))
+        .then(|| denial(StatusCode::FORBIDDEN, &format!("the listener has mutual TLS, and {UNSUPPORTED}")))
 }
 
 fn denial(status: StatusCode, cause: &str) -> FixedResponse {
-    let body = format!("The request is denied: {cause}, and Drydock can't authenticate clients in that way.\n");
+    let body = format!("The request is denied: {cause}\n");
     FixedResponse { status, content_type: "text/plain".to_owned(), body }
 }

@@ -148,7 +148,7 @@ impl Condition {
 }
 
 /// A path without needless escapes and without `.` and `..`, as patterns are compared with it. What reaches the target stays as it came.
-fn normalised(path: &str) -> Cow<'_, str> {
+pub(crate) fn normalised(path: &str) -> Cow<'_, str> {
     let mut path = Cow::Borrowed(path);
     if path.contains('%') {
         path = Cow::Owned(unescaped(&path));

@@ -12,7 +12,7 @@ use crate::limits::{FORWARDED_ADDRESSES_MAX, HEADER_BYTES_MAX, HEADERS_BYTES_MAX
 use crate::refusal::Refusal;
 use crate::request::split_port;
 
-const FORWARDED_FOR: HeaderName = HeaderName::from_static("x-forwarded-for");
+pub(crate) const FORWARDED_FOR: HeaderName = HeaderName::from_static("x-forwarded-for");
 const FORWARDED_PROTO: HeaderName = HeaderName::from_static("x-forwarded-proto");
 const FORWARDED_PORT: HeaderName = HeaderName::from_static("x-forwarded-port");
 /// By which a request is found again in all logs.

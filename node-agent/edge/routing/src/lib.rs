@@ -1,6 +1,7 @@
 //! What an edge decides, without a socket, a clock or randomness of its own. [`Routes`] are compiled once from the controllers'
 //! table and then only read: a [`Listener`] finds the [`rule`] that a request meets, its action a [`Group`], and that one a target.
-//! The listener of an API has a [`gateway`] instead of rules. [`headers`] says what of a request reaches the target, [`desync`] which requests are too ambiguous to be passed on.
+//! A listener may have a [`gateway`] or a [`distribution`] instead of rules, and a rule may have users [`sign_in`] first.
+//! [`headers`] says what of a request reaches the target, [`desync`] which requests are too ambiguous to be passed on.
 //!
 //! What must outlive a table (connections, requests under way, counts) hangs on a target's [`Live`], which the next table's target of
 //! the same name takes over. `L` is what the shell keeps there.
@@ -16,10 +17,12 @@ pub mod condition;
 pub mod cookie;
 pub mod date;
 pub mod desync;
+pub mod distribution;
 pub mod figures;
 pub mod gateway;
 pub mod group;
 pub mod headers;
+mod html;
 pub mod limits;
 pub mod listener;
 pub mod lookup;
@@ -30,6 +33,7 @@ pub mod rotation;
 pub mod routes;
 pub mod rule;
 pub mod shift;
+pub mod sign_in;
 pub mod transform;
 
 pub use balancer::Balancer;

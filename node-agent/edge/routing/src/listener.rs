@@ -10,12 +10,14 @@ use crate::Millis;
 use crate::balancer::Balancer;
 use crate::condition::Seen;
 use crate::cookie::{Kind, Seal, sets};
+use crate::distribution::Distribution;
 use crate::gateway::Gateway;
 use crate::group::{Group, Picked, Stickiness, Target, Version};
 use crate::headers;
 use crate::refusal::Refusal;
 use crate::request::{Chance, Request, Speaks};
 use crate::rule::{Action, FixedResponse, Forward, Rule};
+use crate::sign_in::{self, CALLBACK_PATH, Callback, Gate, Site};
 use crate::transform::Transforms;
 
 /// A listener with its rules.
@@ -41,6 +43,8 @@ pub struct Listener<L> {
     pub tcp_idle: Millis,
     /// The API or the function's URL that takes the place of rules.
     pub gateway: Option<Arc<Gateway>>,
+    /// The distribution that takes the place of rules.
+    pub distribution: Option<Distribution>,
     /// In the order in which they are looked at.
     pub(crate) rules: Vec<Rule<L>>,
     pub(crate) seal: Arc<Seal>,
@@ -68,6 +72,8 @@ pub struct Decided<'r, L> {
     pub outcome: Outcome<'r, L>,
     /// The rule's changes to the request, if a target or a function gets it.
     pub transforms: Option<&'r Transforms>,
+    /// The outcome holds only for a request that this gate admits.
+    pub gate: Option<&'r Gate>,
 }
 
 /// What becomes of a request.
@@ -119,7 +125,7 @@ impl<L> Listener<L> {
             // Only gateways bring requests here. Each gets a target as a new connection would.
             let chosen = self.decide_flow((chance.draw)(), (chance.draw)(), chance);
             let outcome = chosen.map_or(Outcome::Refused(Refusal::new(503), None), Outcome::Forward);
-            return Decided { priority: 0, evaluated: 0, outcome, transforms: None };
+            return Decided { priority: 0, evaluated: 0, outcome, transforms: None, gate: None };
         }
         if *request.method == Method::TRACE {
             return Decided {
@@ -127,6 +133,7 @@ impl<L> Listener<L> {
                 evaluated: 0,
                 outcome: Outcome::Refused(Refusal::new(405), None),
                 transforms: None,
+                gate: None,
             };
         }
         let seen = Seen::new(request);
@@ -139,11 +146,31 @@ impl<L> Listener<L> {
                     evaluated,
                     outcome: self.act(&rule.action, request, chance),
                     transforms: matches!(rule.action, Action::Forward(_)).then_some(&rule.transforms),
+                    gate: rule.gate.as_ref(),
                 };
             }
         }
         // Only where the default rule can't be obeyed.
-        Decided { priority: 0, evaluated, outcome: Outcome::Refused(Refusal::new(503), None), transforms: None }
+        Decided {
+            priority: 0,
+            evaluated,
+            outcome: Outcome::Refused(Refusal::new(503), None),
+            transforms: None,
+            gate: None,
+        }
+    }
+
+    /// Whether the request is a user's return from signing in, which no rule sees.
+    #[must_use]
+    pub fn is_callback(&self, request: &Request<'_>) -> bool {
+        request.uri.path() == CALLBACK_PATH && self.rules.iter().any(|rule| rule.gate.is_some())
+    }
+
+    /// Reads a user's return from signing in.
+    #[must_use]
+    pub fn callback(&self, request: &Request<'_>, site: &Site, now: Millis) -> Callback<'_> {
+        let gates: Vec<&Gate> = self.rules.iter().filter_map(|rule| rule.gate.as_ref()).collect();
+        sign_in::callback(&gates, request, site, now).unwrap_or(Callback::Refused)
     }
 
     fn act<'r>(&'r self, action: &'r Action<L>, request: &Request<'_>, chance: &Chance<'_>) -> Outcome<'r, L> {

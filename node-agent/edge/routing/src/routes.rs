@@ -1,6 +1,7 @@
 //! The controllers' table, compiled: what each request would look up is looked up here, once. Things that can't be obeyed are left out and
 //! named, so that the rest goes on.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 use std::ops::Bound;
@@ -19,10 +20,12 @@ use crate::authentication::denial_by_listener;
 use crate::balancer::Balancer;
 use crate::condition::Condition;
 use crate::cookie::{Seal, token};
+use crate::distribution::Distribution;
 use crate::gateway::{Format, Gateway};
 use crate::group::{Algorithm, Crew, Group, Kept, Live, Stickiness, Target, Tunnel, Version};
 use crate::listener::{Listener, Secured};
 use crate::rule::{Action, Rule};
+use crate::sign_in::{Gate, signs_in};
 use crate::transform::Transforms;
 
 /// The zone of targets that are in all of them.
@@ -145,7 +148,7 @@ impl<L> Routes<L> {
         let mut rules = Vec::new();
         let rows = if row.extended_rules.is_empty() { &row.rules } else { &row.extended_rules };
         for rule in rows {
-            match self.rule(rule) {
+            match self.rule(rule, row.sign_in.as_ref()) {
                 Ok(rule) => rules.push(rule),
                 Err(fault) => {
                     let name = rule.rule_arn.as_deref().unwrap_or(&arn);
@@ -181,18 +184,26 @@ impl<L> Routes<L> {
             secured: secured(row, &listener, balancer),
             tcp_idle: attributes.millis("tcp.idle_timeout.seconds", 350),
             gateway,
+            distribution: row.distribution.as_ref().map(Distribution::new),
             rules,
             seal: Arc::clone(seal),
             arn,
         }
     }
 
-    fn rule(&self, row: &RuleRow) -> Result<Rule<L>, String> {
+    fn rule(&self, row: &RuleRow, sign_in: Option<&edge::SignIn>) -> Result<Rule<L>, String> {
+        let gate = sign_in.and_then(|settings| Gate::of(row, settings));
+        // An authenticating action that no gate carries out stays, and denies the rule's requests.
+        let mut row = Cow::Borrowed(row);
+        if gate.is_some() {
+            row.to_mut().actions.retain(|action| !signs_in(action));
+        }
         Ok(Rule {
+            gate,
             priority: row.priority.as_deref().and_then(|priority| priority.parse().ok()).unwrap_or_default(),
             conditions: row.conditions.iter().map(Condition::of).collect::<Result<_, _>>()?,
             action: Action::of(&row.actions, &self.groups)?,
-            transforms: Transforms::of(row)?,
+            transforms: Transforms::of(&row)?,
         })
     }
 

@@ -17,6 +17,7 @@ use crate::group::Group;
 use crate::limits::LOCATION_BYTES_MAX;
 use crate::refusal::Refusal;
 use crate::request::{Chance, Request};
+use crate::sign_in::Gate;
 use crate::transform::Transforms;
 
 /// A rule.
@@ -25,6 +26,7 @@ pub(crate) struct Rule<L> {
     /// 0: the default one.
     pub(crate) priority: u32,
     pub(crate) conditions: Vec<Condition>,
+    pub(crate) gate: Option<Gate>,
     pub(crate) action: Action<L>,
     pub(crate) transforms: Transforms,
 }
@@ -32,7 +34,7 @@ pub(crate) struct Rule<L> {
 impl<L> Rule<L> {
     /// A default rule.
     pub(crate) fn for_all(action: Action<L>) -> Self {
-        Self { priority: 0, conditions: Vec::new(), action, transforms: Transforms::default() }
+        Self { priority: 0, conditions: Vec::new(), gate: None, action, transforms: Transforms::default() }
     }
 
     pub(crate) fn holds(&self, seen: &Seen<'_>) -> bool {
@@ -219,7 +221,7 @@ impl Redirect {
 }
 
 /// A part of a request for a Location. Spaces, control characters and bytes that aren't UTF-8 are percent-encoded.
-fn escaped(part: &[u8]) -> String {
+pub(crate) fn escaped(part: &[u8]) -> String {
     let mut out = String::with_capacity(part.len());
     for chunk in part.utf8_chunks() {
         for letter in chunk.valid().chars() {

@@ -6,13 +6,10 @@ use http::uri::{Authority, PathAndQuery};
 use http::{HeaderValue, Request, Uri};
 use regex::bytes::{Regex, RegexBuilder};
 
-use crate::authentication;
 use crate::limits::URI_BYTES_MAX;
 use crate::refusal::Refusal;
 use crate::request::split_port;
-
-/// The headers in which a load balancer tells a target who has signed in.
-const IDENTITY_HEADERS: [&str; 3] = ["x-amzn-oidc-accesstoken", "x-amzn-oidc-data", "x-amzn-oidc-identity"];
+use crate::{authentication, sign_in};
 
 /// Compiles an expression. The controllers have bounded its size, and matching takes linear time.
 pub(crate) fn expression(pattern: &str, ignores_case: bool) -> Result<Regex, String> {
@@ -24,7 +21,7 @@ pub(crate) fn expression(pattern: &str, ignores_case: bool) -> Result<Regex, Str
 pub struct Transforms {
     host: Option<Rewrite>,
     url: Option<Rewrite>,
-    /// The target trusts [`IDENTITY_HEADERS`], so a client must not set them.
+    /// The target trusts the headers that say who has signed in, so a client must not set them.
     drops_identity: bool,
 }
 
@@ -71,9 +68,7 @@ impl Transforms {
     /// The request's path can't be rewritten, or the result isn't a valid host or path.
     pub fn apply<B>(&self, request: &mut Request<B>, has_raw_path: bool) -> Result<(), Refusal> {
         if self.drops_identity {
-            for name in IDENTITY_HEADERS {
-                request.headers_mut().remove(name);
-            }
+            sign_in::identify(request.headers_mut(), None);
         }
         if self.host.is_none() && self.url.is_none() {
             return Ok(());

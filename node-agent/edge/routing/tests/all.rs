@@ -4,6 +4,7 @@
 mod authorizers;
 mod checks;
 mod cookies;
+mod distributions;
 mod extended_rules;
 mod gateways;
 mod headers;
@@ -12,5 +13,6 @@ mod proxy_log;
 mod rotation;
 mod rules;
 mod shift;
+mod sign_in;
 mod targets;
 mod world;

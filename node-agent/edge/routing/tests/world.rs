@@ -108,9 +108,7 @@ pub(crate) fn table(attributes: &[&str], rules: Vec<Rule>, target_groups: Vec<ed
         }),
         attributes: Vec::<ListenerAttribute>::new(),
         rules,
-        certificates: Vec::new(),
-        gateway: None,
-        extended_rules: Vec::new(),
+        ..edge::Listener::default()
     };
     Table {
         number: 7,

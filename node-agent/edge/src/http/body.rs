@@ -11,6 +11,7 @@ use drydock_tls::RequestBody;
 use hyper::body::{Body, Frame, Incoming, SizeHint};
 
 use super::Busy;
+use super::distribution::bodies::{Copying, Object};
 use super::record::Record;
 use crate::link::Lease;
 use crate::patience::{Patience, Watch};
@@ -20,6 +21,8 @@ use crate::patience::{Patience, Watch};
 pub(crate) enum Cut {
     #[error("the target was silent for too long")]
     Silent,
+    #[error("the controller has sent only a part of the object")]
+    Unread,
     #[error(transparent)]
     Broken(#[from] hyper::Error),
 }
@@ -88,6 +91,10 @@ pub(crate) enum What {
     Own(Option<Bytes>),
     /// The target's.
     Target(Box<Answer>),
+    /// A bucket's.
+    Object(Box<Object>),
+    /// An origin's, which the cache gets too.
+    Copying(Box<Copying>),
 }
 
 /// A target's answer.
@@ -108,6 +115,8 @@ impl Body for Downward {
         let Self { what, record, .. } = &mut *self;
         let answer = match what {
             What::Own(bytes) => return Poll::Ready(bytes.take().map(Frame::data).map(Ok)),
+            What::Object(object) => return object.poll_frame(cx),
+            What::Copying(copying) => return copying.poll_frame(cx),
             What::Target(answer) => answer,
         };
         let frame = ready!(answer.poll_frame(cx));
@@ -121,6 +130,8 @@ impl Body for Downward {
         match &self.what {
             What::Own(bytes) => bytes.is_none(),
             What::Target(answer) => answer.inner.is_end_stream(),
+            What::Object(object) => object.remaining == 0,
+            What::Copying(copying) => copying.inner.is_end_stream(),
         }
     }
 
@@ -128,6 +139,8 @@ impl Body for Downward {
         match &self.what {
             What::Own(bytes) => SizeHint::with_exact(bytes.as_ref().map_or(0, |bytes| bytes.len() as u64)),
             What::Target(answer) => answer.inner.size_hint(),
+            What::Object(object) => SizeHint::with_exact(object.remaining),
+            What::Copying(copying) => copying.inner.size_hint(),
         }
     }
 }

@@ -23,7 +23,7 @@ use super::framing::{Flaw, Note};
 use super::raw_path::RawPath;
 use super::record::{self, Record};
 use super::upgrade::{self, Wish};
-use super::{Busy, Client, answer};
+use super::{Busy, Client, answer, sign_in};
 use crate::clock;
 use crate::edge::Edge;
 use crate::failover::Failover;
@@ -62,18 +62,36 @@ async fn respond(
     if let Some(raw_path) = raw_path {
         request.extensions_mut().insert(raw_path);
     }
-    let seen = seen(client, &request);
-    let log = client.edge.log.as_ref();
-    let mut record = log.map(|log| Record::new(log, describe(client, &listener, &seen, request.version())));
-    let verdict = match judge(&listener, &request, seen.raw_path, flaw, &mut record) {
+    let mut record = new_record(client, &listener, &request);
+    let verdict = match judge(&listener, &request, seen(client, &request).raw_path, flaw, &mut record) {
         Ok(verdict) => verdict,
         Err(refusal) => return answer::refuse(&listener, refusal, record),
     };
     let closes = verdict == Verdict::PassAndClose;
-    let span = client.edge.spans.begin(&listener, &mut request);
+    match &listener.distribution {
+        Some(distribution) => super::distribution::respond(client, &listener, distribution, request, closes).await,
+        None => pass_on(client, &listener, request, record, closes).await,
+    }
+}
+
+/// The request's line in the access log, if there is a log. A distribution has none, but its origins do.
+pub(super) fn new_record(client: &Client, listener: &Listener<Link>, request: &Request<RequestBody>) -> Option<Record> {
+    let log = client.edge.log.as_ref().filter(|_| listener.distribution.is_none())?;
+    Some(Record::new(log, describe(client, listener, &seen(client, request), request.version())))
+}
+
+/// Gives a request to a listener's gateway or to its rules. The listener is the client's own, or a distribution's origin.
+pub(super) async fn pass_on(
+    client: &Arc<Client>,
+    listener: &Arc<Listener<Link>>,
+    mut request: Request<RequestBody>,
+    record: Option<Record>,
+    closes: bool,
+) -> Response<Downward> {
+    let span = client.edge.spans.begin(listener, &mut request);
     let response = match &listener.gateway {
-        Some(gateway) => Box::pin(super::gateway::respond(client, &listener, gateway, request, record, closes)).await,
-        None => balance(client, &listener, request, record, closes).await,
+        Some(gateway) => Box::pin(super::gateway::respond(client, listener, gateway, request, record, closes)).await,
+        None => balance(client, listener, request, record, closes).await,
     };
     if let Some(span) = span {
         client.edge.spans.end(*span, response.status());
@@ -102,6 +120,9 @@ pub(super) async fn balance(
     closes: bool,
 ) -> Response<Downward> {
     let seen = seen(client, &request);
+    if listener.is_callback(&seen) {
+        return Box::pin(sign_in::complete(client, listener, request)).await.respond(listener, record);
+    }
     let chance = || Chance { now: clock::now(), zone: client.edge.zone.as_deref(), draw: &clock::draw };
     let awake;
     let mut decided = listener.decide(&seen, &chance());
@@ -121,10 +142,17 @@ pub(super) async fn balance(
         };
     }
     let has_raw_path = seen.raw_path.is_some();
+    let mut renewal = None;
+    if let Some(gate) = decided.gate {
+        match Box::pin(sign_in::admit(client, gate, &mut request)).await {
+            Ok(cookies) => renewal = Some((gate, cookies)),
+            Err(stop) => return stop.respond(listener, record),
+        }
+    }
     if let Some(Err(refusal)) = decided.transforms.map(|transforms| transforms.apply(&mut request, has_raw_path)) {
         return answer::refuse(listener, refusal, record);
     }
-    match decided.outcome {
+    let mut response = match decided.outcome {
         Outcome::Redirect(status, to) => {
             listener.balancer.figures.redirects.count();
             if let Some(record) = &mut record {
@@ -149,7 +177,11 @@ pub(super) async fn balance(
             Box::pin(super::functions::respond(client, listener, group, request, record, closes)).await
         }
         Outcome::Forward(chosen) => forward(client, listener, chosen, request, record, closes).await,
+    };
+    if let Some((gate, cookies)) = renewal {
+        gate.renew(cookies, response.headers_mut());
     }
+    response
 }
 
 /// Whether a request goes on, by what it is and by how its head was sent.

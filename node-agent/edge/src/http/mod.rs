@@ -3,6 +3,7 @@
 pub(crate) mod answer;
 pub(crate) mod authorizers;
 pub(crate) mod body;
+mod distribution;
 pub(crate) mod exchange;
 mod framing;
 mod functions;
@@ -11,6 +12,7 @@ pub(crate) mod heads;
 pub(crate) mod invoker;
 pub(crate) mod raw_path;
 pub(crate) mod record;
+mod sign_in;
 pub(crate) mod upgrade;
 
 use std::net::SocketAddr;

@@ -14,7 +14,10 @@ use anyhow::{Context as _, Result};
 use drydock_edge::config::{Config, EdgeError};
 use drydock_proto::edge::edge_control_server::{EdgeControl, EdgeControlServer};
 use drydock_proto::edge::edge_message::Message;
-use drydock_proto::edge::{Checked, EdgeMessage, InvokeFunctionRequest, InvokeFunctionResponse, Served, Table};
+use drydock_proto::edge::{
+    Checked, EdgeMessage, FetchObjectRequest, InvokeFunctionRequest, InvokeFunctionResponse, ObjectPart,
+    OpenSessionRequest, Served, Table, UserSession,
+};
 use futures_util::StreamExt as _;
 use futures_util::stream::BoxStream;
 use tempfile::TempDir;
@@ -60,6 +63,15 @@ pub(crate) struct Controller {
 impl EdgeControl for Controller {
     type SessionStream = BoxStream<'static, Result<Table, Status>>;
     type InvokeFunctionsStream = functions::Responses;
+    type FetchObjectStream = BoxStream<'static, Result<ObjectPart, Status>>;
+
+    async fn fetch_object(&self, _: Request<FetchObjectRequest>) -> Result<Response<Self::FetchObjectStream>, Status> {
+        Err(Status::unavailable("these tests have no bucket"))
+    }
+
+    async fn open_session(&self, _: Request<OpenSessionRequest>) -> Result<Response<UserSession>, Status> {
+        Err(Status::unavailable("these tests have no identity provider"))
+    }
 
     async fn get_signing_keys(
         &self,

@@ -9,6 +9,7 @@ use drydock_proto::ecs::{
 };
 
 use super::initialization;
+use super::variables::BUNDLE;
 
 /// Where routers listen, beside the socket.
 pub(crate) const PORT: u16 = 24_224;
@@ -178,6 +179,14 @@ pub(crate) fn fluent_bit(task: &TaskSpec, included: &Included, ec2_instance_id: 
         for (key, value) in options.iter().filter(|(key, _)| is_the_router_s(key) && *key != "Name") {
             let _ = writeln!(out, "    {key} {value}");
         }
+        // Some builds of Fluent Bit ignore the variables that name the cluster's authority.
+        let is_search = ["es", "opensearch"].iter().any(|name| output.eq_ignore_ascii_case(name));
+        if is_search
+            && !task.assigned.root_certificate.is_empty()
+            && !options.keys().any(|key| key.starts_with("tls.ca_"))
+        {
+            let _ = writeln!(out, "    tls.ca_file {BUNDLE}");
+        }
         out.push('\n');
     }
     out
@@ -253,6 +262,25 @@ mod tests {
 
     fn check(text: &str, expected: &Expect) {
         expected.assert_eq(text);
+    }
+
+    #[test]
+    fn an_output_to_a_search_domain_gets_the_clusters_authority_unless_it_has_its_own() {
+        for (options, root, expected) in [
+            (json!({"Name": "opensearch"}), "root", true),
+            (json!({"Name": "es"}), "root", true),
+            (json!({"Name": "opensearch"}), "", false),
+            (json!({"Name": "opensearch", "tls.ca_path": "/own"}), "root", false),
+            (json!({"Name": "http"}), "root", false),
+        ] {
+            let mut task = task("fluentbit", &json!({}), &options);
+            task.assigned.root_certificate = root.into();
+            assert_eq!(
+                fluent_bit(&task, &included(&task).unwrap(), None).contains("tls.ca_file"),
+                expected,
+                "{options}"
+            );
+        }
     }
 
     // rule: 2.6/firelens-router

@@ -1,11 +1,14 @@
 //! Variables that a container gets unless its definition, its environment files or its image have them: its region, as ECS's agent
 //! tells it, and where it finds AWS.
 
+mod authorities;
+
 use bollard::models::ContainerCreateBody;
 use drydock_engine::{ContainerSpec, RuntimeError};
 use drydock_proto::ecs::ContainerDefinition;
 use drydock_tls::{PROCESS, TASK_TOKEN_PREFIX};
 
+pub(super) use self::authorities::BUNDLE;
 use super::{DockerRuntime, connection, published};
 
 /// One of them is enough for neither to be told.
@@ -77,6 +80,8 @@ pub(super) async fn tell_defaults(
         let binds = body.host_config.get_or_insert_default().binds.get_or_insert_default();
         more.extend(published::offer_https(runtime, spec, &aws.url, &names, binds)?);
     }
+    let binds = body.host_config.get_or_insert_default().binds.get_or_insert_default();
+    authorities::offer(runtime, spec, &names, binds, &mut more)?;
     body.env.get_or_insert_default().extend(more);
     Ok(())
 }

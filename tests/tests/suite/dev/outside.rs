@@ -201,3 +201,12 @@ async fn firehose_and_lifecycle_hooks_wait_for_their_host() -> Result<()> {
     project.receives("/hook").await?;
     project.cluster.finish().await
 }
+
+#[tokio::test]
+async fn a_closed_cluster_refuses_a_project_with_local_users() -> Result<()> {
+    let mut project = Project::new().await?;
+    project.cluster.close().await?;
+    let refusal = format!("{:#}", project.dev("--once", "users: {ann: {email: ann@shop.test}}").unwrap_err());
+    assert!(refusal.contains("a closed cluster has no local sign-in"), "{refusal}");
+    project.cluster.finish().await
+}

@@ -37,7 +37,7 @@ const LOGINS_NOTE: &str = "note: downloads of modules and providers may use your
 /// Older AWS providers ignore `AWS_ENDPOINT_URL`. All versions from 3.75 on know these names.
 const ENDPOINT_NAMES: &str = "acm apigateway apigatewayv2 appautoscaling autoscaling cloudformation cloudfront cloudwatch \
     cloudwatchevents cloudwatchlogs codebuild codedeploy codepipeline codestarconnections dynamodb ec2 ecr ecs efs elasticache elb \
-    elbv2 firehose iam kinesis kms lambda rds route53 secretsmanager servicediscovery sfn sns sqs ssm sts wafv2 xray";
+    elbv2 firehose iam kinesis kms lambda opensearch rds route53 secretsmanager servicediscovery ses sesv2 sfn sns sqs ssm sts wafv2 xray";
 /// The provider's default of 25 would retry a request that the proxy has refused for an hour.
 const RETRIES_MAX: u32 = 7;
 

@@ -30,6 +30,9 @@ const UNLISTED: &[(&str, &str)] = &[
     ("s3:CreateMultipartUpload", "it tags an object"),
     ("s3:PutObject", "it tags an object"),
     ("s3:PutObjectTagging", "it tags an object"),
+    ("ses:SendEmail", "it tags a message"),
+    ("ses:SendRawEmail", "it tags a message"),
+    ("ses:SendTemplatedEmail", "it tags a message"),
 ];
 const NOT_ON_AWS: &str = "AWS doesn't list the resource either";
 const TAKES_TIME: &str = "the operation takes time, so `stacks::tags` tests stacks";

@@ -24,7 +24,7 @@ Parameters: { Mode: { Type: String, Default: batch } }
 Conditions: { Searches: !Equals [!Ref Mode, search], Batches: !Equals [!Ref Mode, batch] }
 Resources:
   Queue: { Type: AWS::SQS::Queue, Properties: { QueueName: real } }
-  Index: { Type: AWS::OpenSearchService::Domain, Condition: Searches }
+  Index: { Type: AWS::Kendra::Index, Condition: Searches }
   Jobs: { Type: AWS::Batch::JobQueue, Condition: Batches }";
 
 fn request(domain: &str, skips: bool) -> Value {
@@ -50,11 +50,9 @@ fn skipped(cloud: &Cloud) -> Vec<String> {
 #[test]
 fn one_error_names_the_unsupported_resources_that_would_exist() {
     let refusal = Cloud::new().ask("CreateStack", request("example.com", false)).unwrap_err();
-    for part in [
-        "[AWS::AmazonMQ::Broker, AWS::OpenSearchService::Domain, AWS::SES::EmailIdentity]",
-        "(Child/Index)",
-        "--skip-unsupported",
-    ] {
+    for part in
+        ["[AWS::AmazonMQ::Broker, AWS::Kendra::Index, AWS::SES::EmailIdentity]", "(Child/Index)", "--skip-unsupported"]
+    {
         assert!(refusal.contains(part), "{refusal}");
     }
 }

@@ -27,6 +27,8 @@ pub struct Permission {
     pub is_continuation: bool,
     /// Present only if it differs from this permission.
     pub former: Option<FormerPermission>,
+    /// Further ARNs that the only resource may have on AWS. An Allow on any of them is enough.
+    pub alternatives: Vec<String>,
 }
 
 /// What a release has asked for in place of AWS's permission. Policies that were written for that release must keep working, so it is
@@ -56,6 +58,7 @@ impl Permission {
             keys: Context::default(),
             is_continuation: false,
             former: None,
+            alternatives: Vec::new(),
         }
     }
 

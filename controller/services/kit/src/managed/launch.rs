@@ -186,6 +186,7 @@ impl Workload {
             name: Some("chore".to_owned()),
             image: Some(self.image.clone()),
             essential: Some(true),
+            user: self.starts_as_root.then(|| "0".to_owned()),
             entry_point: command(argument),
             environment: variables
                 .map(|(name, value)| ecs::KeyValuePair { name: Some(name), value: Some(value) })

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use drydock_kit::frontends::{self, Frontend};
 use drydock_kit::resources::{items, text};
 use drydock_kit::table::{Record, Records, creator, template};
 use drydock_kit::{Actor, Millis, Scope, State};
@@ -79,7 +80,7 @@ pub struct Transformer {
 
 /// An OpenSearch or Elasticsearch destination.
 pub struct Search {
-    /// `None` for a domain whose address the user hasn't named. Such an address is never derived from the ARN.
+    /// `None` for a domain that doesn't run in the cluster, unless the user has named its address.
     pub(super) address: Option<String>,
     /// For how long a batch is retried.
     pub retry_ms: Millis,
@@ -164,7 +165,7 @@ impl Plan {
         };
         let search = match kind {
             S3 => None,
-            OPENSEARCH | ELASTICSEARCH => Some(Search::read(state, stream, kind, fields)),
+            OPENSEARCH | ELASTICSEARCH => Some(Search::read(state, scope, stream, kind, fields)),
             other => return Err(Unsupported(format!("Firehose's {other} destination"))),
         };
         if fields.get("DataFormatConversionConfiguration").is_some_and(|conversion| conversion["Enabled"] != false) {
@@ -251,10 +252,16 @@ impl Transformer {
 }
 
 impl Search {
-    fn read(state: &State, stream: &Record, kind: &str, fields: &Value) -> Self {
+    fn read(state: &State, scope: &Scope, stream: &Record, kind: &str, fields: &Value) -> Self {
         let tagged = stream.tags.get(ADDRESS_TAG).map(String::as_str).filter(|address| is_url(address));
+        let named = fields["ClusterEndpoint"].as_str().or(tagged);
+        let domain = match named {
+            Some(url) => url.split('/').nth(2).and_then(|host| frontends::named(state, host.trim_end_matches(":443"))),
+            None => state.document::<Frontend>(scope, &text(&fields["DomainARN"])),
+        };
+        let of_domain = domain.map(|domain| format!("http://{}:{}", domain.address, frontends::MACHINE_PORT));
         Self {
-            address: fields["ClusterEndpoint"].as_str().or(tagged).map(str::to_owned),
+            address: of_domain.or_else(|| named.map(str::to_owned)),
             retry_ms: wait_ms(state, &fields["RetryOptions"]["DurationInSeconds"]),
             index: text(&fields["IndexName"]),
             rotation: text(&fields["IndexRotationPeriod"]),

@@ -13,7 +13,7 @@ use super::batch::{Item, Status};
 use super::prefixes::format_time;
 use super::{Batch, Failure, Search};
 
-pub(super) const NO_ADDRESS: &str = "Drydock has no OpenSearch domains, so documents fail until the stream's tag drydock:opensearch-url names an address";
+pub(super) const NO_ADDRESS: &str = "the OpenSearch domain doesn't run in this cluster, so documents fail unless the stream's tag drydock:opensearch-url names an address";
 /// Bytes of the documents in one request. More go into further requests.
 const BULK_BYTES_MAX: u64 = 2 * 1_024 * 1_024;
 

@@ -1,4 +1,5 @@
-//! Whether the owner of an object lets everybody read it, by the bucket's policy or by the object's ACL. Changes nothing.
+//! Whether the owner of an object lets everybody read it, or a distribution, by the bucket's policy or by the object's ACL. Changes
+//! nothing.
 
 use drydock_kit::Query;
 use drydock_kit::resources::text;
@@ -12,33 +13,128 @@ use super::setting_rules::{blocks, bucket_in, stored};
 use super::settings::{GROUPS, POLICY};
 use super::{TABLE, objects};
 
-/// Whether anybody may make this request of GetObject or HeadObject. A policy that depends on a fact that isn't known makes nothing
-/// public.
-///
-/// The public access block counts only under the setting `like_aws`. Every new bucket has one, and without that setting it doesn't
-/// keep the owner from putting a public policy or ACL either.
-#[must_use]
-pub fn is_public_object(query: &Query<'_>, request: &Value, referer: Option<&str>) -> bool {
-    let Some((bucket, fields)) = bucket_in(query, request).zip(request.as_object()) else { return false };
-    let is_blocked = |switch: &str| query.state.settings().like_aws && blocks(query, &bucket.name, switch);
-    let written = stored(query, &bucket.name, &POLICY);
-    let policy = written["Policy"].as_str().map(|text| Policy::parse("the bucket's policy", text)).unwrap_or_default();
-    let mut context = Context::default();
-    context.set("aws:SecureTransport", "true");
-    context.set_all("aws:Referer", referer);
-    let resource = format!("{}/{}", arn_of(bucket.region(), &bucket.name), text(&request["Key"]));
-    let action = if fields.contains_key("VersionId") { "s3:GetObjectVersion" } else { "s3:GetObject" };
-    let read = Request { principal: Principal::Anonymous, action, resource: Some(&resource), context: &context };
-    let may_be_denied = matches!(read.effect_of(&policy), Some((Effect::Deny, _)));
-    let by_policy = read.decide(&policy) == Decision::Allowed && !is_blocked("RestrictPublicBuckets");
-    !may_be_denied && (by_policy || (has_public_acl(query, fields) && !is_blocked("IgnorePublicAcls")))
+/// Who reads a bucket without credentials of the account.
+#[derive(Debug, Clone, Copy)]
+pub enum Outsider<'a> {
+    /// A client without a signature.
+    Anybody,
+    /// The distribution with this ARN, through an origin access control.
+    Distribution(&'a str),
+    /// An origin access identity.
+    Identity {
+        /// Its id.
+        id: &'a str,
+        /// Its canonical user.
+        canonical_user: &'a str,
+    },
 }
 
-fn has_public_acl(query: &Query<'_>, request: &Members) -> bool {
-    let everybody = format!("{GROUPS}/global/AllUsers");
-    let lets_read = |grant: &Value| {
-        grant["Grantee"]["URI"] == everybody && matches!(grant["Permission"].as_str(), Some("READ" | "FULL_CONTROL"))
-    };
-    let acl = objects::acl(&Records::new(&TABLE, query.state, query.scope), request);
-    acl.is_ok_and(|acl| items(&acl, "Grants").iter().any(lets_read))
+/// An outsider's request, with the headers that policies can ask for.
+#[derive(Debug, Clone, Copy)]
+pub struct OutsideRead<'a> {
+    /// Who makes it.
+    pub reader: Outsider<'a>,
+    /// Its `Referer`.
+    pub referer: Option<&'a str>,
+    /// Its `User-Agent`, if that is known.
+    pub user_agent: Option<&'a str>,
+}
+
+/// Whether anybody may make this request of GetObject or HeadObject. A policy that depends on a fact that isn't known makes nothing
+/// public.
+#[must_use]
+pub fn is_public_object(query: &Query<'_>, request: &Value, referer: Option<&str>) -> bool {
+    OutsideRead { reader: Outsider::Anybody, referer, user_agent: None }.may_get(query, request)
+}
+
+impl OutsideRead<'_> {
+    /// Whether the reader may make this request of GetObject or HeadObject.
+    #[must_use]
+    pub fn may_get(&self, query: &Query<'_>, request: &Value) -> bool {
+        let Some(fields) = request.as_object() else { return false };
+        let action = if fields.contains_key("VersionId") { "s3:GetObjectVersion" } else { "s3:GetObject" };
+        let path = format!("/{}", text(&request["Key"]));
+        self.is_allowed(query, request, action, &path, || self.has_grant(query, fields))
+    }
+
+    /// Whether the bucket's policy might let the reader get some object. Each of its resources stands for the keys that it covers.
+    #[must_use]
+    pub fn may_get_any(&self, query: &Query<'_>, bucket: &str) -> bool {
+        let request = serde_json::json!({ "Bucket": bucket });
+        let Some(found) = bucket_in(query, &request) else { return false };
+        let written = stored(query, &found.name, &POLICY);
+        let prefix = format!(":::{bucket}/");
+        let policy = text(&written["Policy"]);
+        let keys = policy.split('"').filter_map(|resource| Some(resource.split_once(&prefix)?.1));
+        keys.chain(["index.html"])
+            .any(|key| self.is_allowed(query, &request, "s3:GetObject", &format!("/{key}"), || false))
+    }
+
+    /// Whether the reader may list the request's bucket. If not, S3 doesn't tell it that a key is missing.
+    #[must_use]
+    pub fn may_list(&self, query: &Query<'_>, request: &Value) -> bool {
+        self.is_allowed(query, request, "s3:ListBucket", "", || false)
+    }
+
+    /// The public access block counts only under the setting `like_aws`. Every new bucket has one, and without that setting it doesn't
+    /// keep the owner from putting a public policy or ACL either.
+    fn is_allowed(
+        &self,
+        query: &Query<'_>,
+        request: &Value,
+        action: &str,
+        path: &str,
+        by_acl: impl Fn() -> bool,
+    ) -> bool {
+        let Some(bucket) = bucket_in(query, request) else { return false };
+        let written = stored(query, &bucket.name, &POLICY);
+        let policy =
+            written["Policy"].as_str().map(|text| Policy::parse("the bucket's policy", text)).unwrap_or_default();
+        let mut context = Context::default();
+        context.set("aws:SecureTransport", "true");
+        context.set_all("aws:Referer", self.referer);
+        if let Some(user_agent) = self.user_agent {
+            context.set("aws:UserAgent", user_agent);
+        }
+        let identity_arn;
+        let principal = match self.reader {
+            Outsider::Anybody => Principal::Anonymous,
+            Outsider::Distribution(arn) => {
+                context.set("aws:SourceArn", arn);
+                context.set("aws:SourceAccount", &query.scope.account);
+                Principal::Service { name: "cloudfront.amazonaws.com", region: bucket.region() }
+            }
+            Outsider::Identity { id, canonical_user } => {
+                identity_arn = format!("arn:aws:iam::cloudfront:user/CloudFront Origin Access Identity {id}");
+                Principal::OriginIdentity { arn: &identity_arn, canonical_user }
+            }
+        };
+        let resource = arn_of(bucket.region(), &bucket.name) + path;
+        let read = Request { principal, action, resource: Some(&resource), context: &context };
+        if !matches!(self.reader, Outsider::Anybody) {
+            // The owner has chosen this reader, so a fact that only AWS knows doesn't count against it.
+            return match read.decide(&policy) {
+                Decision::Denied(refusal) => refusal.statement.is_none() && by_acl(),
+                Decision::Allowed | Decision::Undecided(_) => true,
+            };
+        }
+        let is_blocked = |switch: &str| query.state.settings().like_aws && blocks(query, &bucket.name, switch);
+        let may_be_denied = matches!(read.effect_of(&policy), Some((Effect::Deny, _)));
+        let by_policy = read.decide(&policy) == Decision::Allowed && !is_blocked("RestrictPublicBuckets");
+        !may_be_denied && (by_policy || (by_acl() && !is_blocked("IgnorePublicAcls")))
+    }
+
+    fn has_grant(&self, query: &Query<'_>, request: &Members) -> bool {
+        let everybody = format!("{GROUPS}/global/AllUsers");
+        let is_reader = |grantee: &Value| {
+            let is_identity =
+                matches!(self.reader, Outsider::Identity { canonical_user, .. } if grantee["ID"] == canonical_user);
+            is_identity || grantee["URI"] == everybody
+        };
+        let lets_read = |grant: &Value| {
+            is_reader(&grant["Grantee"]) && matches!(grant["Permission"].as_str(), Some("READ" | "FULL_CONTROL"))
+        };
+        let acl = objects::acl(&Records::new(&TABLE, query.state, query.scope), request);
+        acl.is_ok_and(|acl| items(&acl, "Grants").iter().any(lets_read))
+    }
 }

@@ -5,7 +5,8 @@ use std::ops::ControlFlow;
 
 use drydock_access::roles;
 use drydock_controller_hooks::host::caller::Rights;
-use drydock_controller_hooks::{Host, lambda};
+use drydock_controller_hooks::{Host, lambda, mail};
+use drydock_dashboard::screens::mail::{Brief, Message};
 use drydock_dashboard::{Function, Inventory};
 use drydock_kit::authorization::Permission;
 use drydock_model::arn::Scope;
@@ -18,20 +19,33 @@ pub(super) struct VisibleInventory<'a> {
     pub(super) rights: &'a Rights,
 }
 
+impl VisibleInventory<'_> {
+    /// `authorize` would add a refusal to the audit trail at each rendering.
+    fn may(&self, action: &str, resource: &str) -> bool {
+        match self.rights {
+            Rights::All => true,
+            Rights::User(user) => roles::objection(user, &Permission::on(action, resource)).is_none(),
+            _ => false,
+        }
+    }
+}
+
 impl Inventory for VisibleInventory<'_> {
     fn functions(&self, scope: &Scope) -> Vec<Function> {
         lambda::overview::functions(self.state, scope)
     }
 
     fn variables(&self, scope: &Scope, function: &Function) -> Option<BTreeMap<String, String>> {
-        // `authorize` would add a refusal to the audit trail at each rendering.
-        let permission = Permission::on("lambda:GetFunctionConfiguration", &function.arn);
-        let is_allowed = match self.rights {
-            Rights::All => true,
-            Rights::User(user) => roles::objection(user, &permission).is_none(),
-            _ => false,
-        };
+        let is_allowed = self.may("lambda:GetFunctionConfiguration", &function.arn);
         if is_allowed { lambda::overview::variables(self.host, self.state, scope, &function.name) } else { None }
+    }
+
+    fn mailbox(&self, is_wanted: &dyn Fn(&Brief) -> bool, limit: usize) -> Option<Vec<Brief>> {
+        self.may("ses:ListMail", "*").then(|| mail::briefs(self.state, is_wanted, limit))
+    }
+
+    fn mail(&self, id: &str) -> Option<Message> {
+        mail::message(self.state, id).filter(|_| self.may("ses:GetMail", "*"))
     }
 
     /// Every role may read traces, as it may read logs.

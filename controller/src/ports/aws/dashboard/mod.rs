@@ -16,7 +16,8 @@ use axum::response::{IntoResponse as _, Response};
 use drydock_controller_hooks::host::caller::Caller;
 use drydock_controller_hooks::host::errors::ApiError;
 use drydock_dashboard::action::{self, Write};
-use drydock_dashboard::{ASSETS, Address, CONTENT_SECURITY_POLICY, Page, Refusal, Screen};
+use drydock_dashboard::screens::mail;
+use drydock_dashboard::{ASSETS, Address, CONTENT_SECURITY_POLICY, Page, Refusal, Screen, held_mail};
 use drydock_requests::Request as Operation;
 use futures_util::StreamExt as _;
 pub(super) use live::Streams;
@@ -39,6 +40,14 @@ const HEADERS: [(HeaderName, &str); 5] = [
     (header::VARY, "Accept"),
 ];
 
+/// These take the place of the usual headers for the HTML of a held message.
+const MAIL_HEADERS: [(HeaderName, &str); 4] = [
+    (header::CONTENT_TYPE, HTML),
+    (header::CONTENT_SECURITY_POLICY, mail::BODY_POLICY),
+    (header::REFERRER_POLICY, "no-referrer"),
+    (header::X_DNS_PREFETCH_CONTROL, "off"),
+];
+
 /// What a request wants of the dashboard.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum DashboardRequest {
@@ -48,6 +57,8 @@ pub(super) enum DashboardRequest {
     /// The changes of a page.
     Changes(Screen),
     Button(Screen),
+    /// The HTML of a held message.
+    MailBody,
 }
 
 impl DashboardRequest {
@@ -58,6 +69,9 @@ impl DashboardRequest {
         let reads = matches!(*request.method(), Method::GET | Method::HEAD);
         if let Some((_, kind, text)) = ASSETS.iter().find(|(path, ..)| reads && *path == uri.path()) {
             return Some(Self::Asset(kind, text));
+        }
+        if reads && uri.path() == mail::BODY_PATH {
+            return Some(Self::MailBody);
         }
         let screen = Screen::at(uri.path())?;
         if screen == Screen::Now {
@@ -87,6 +101,7 @@ pub(super) async fn answer(port: &Port, asked: DashboardRequest, request: Reques
             return with_headers(([(header::CONTENT_TYPE, kind)], text).into_response());
         }
         DashboardRequest::Page(screen) | DashboardRequest::Changes(screen) | DashboardRequest::Button(screen) => screen,
+        DashboardRequest::MailBody => Screen::Mail,
     };
     let (head, body) = request.into_parts();
     let visitor = match login::visitor(port, &head).await {
@@ -126,6 +141,12 @@ async fn of_page(port: &Port, asked: DashboardRequest, address: Address, caller:
             Ok(response) => response,
             Err(refusal) => shown(port, &Page::refused(&address, &refusal, true), false),
         },
+        DashboardRequest::MailBody => {
+            match viewer::seen(&port.core, &port.core.scope, &caller.rights, None, |sight| held_mail(sight, &address)) {
+                Ok(message) => (MAIL_HEADERS, port.core.held.answer(message.inert_html().into_bytes())).into_response(),
+                Err(refusal) => shown(port, &Page::refused(&address, &refusal, false), false),
+            }
+        }
         _ => shown(port, &Viewer::new(Arc::clone(&port.core), address, caller.rights).look().await.page, true),
     }
 }

@@ -124,7 +124,13 @@ impl Viewer {
         let rights = self.rights.clone();
         let reader = std::mem::replace(&mut self.reader, Reader::Poller);
         let examination = match address.screen {
-            Screen::Logs | Screen::Search | Screen::Events | Screen::Fleet | Screen::Builds | Screen::Traces => None,
+            Screen::Logs
+            | Screen::Search
+            | Screen::Events
+            | Screen::Fleet
+            | Screen::Builds
+            | Screen::Traces
+            | Screen::Mail => None,
             _ => match core.findings(reader).await {
                 Ok(examination) => Some(examination),
                 Err(error) => {
@@ -183,6 +189,7 @@ impl Viewer {
         self.beside.regions = [&core.scope.region].into_iter().chain(&status.other_regions).cloned().collect();
         self.beside.status = status;
         self.beside.local = local.unwrap_or_default();
+        self.beside.held_mail = drydock_controller_hooks::mail::count(&core.view.now().state);
         self.beside.usages = usages.unwrap_or_default();
         self.beside.places = edges.into_iter().flat_map(|edge| edge.listeners).collect();
         self.beside.machines_without_edge = machines_without_edge;

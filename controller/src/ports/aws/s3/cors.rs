@@ -45,8 +45,6 @@ const FOR_PAGES: [&str; 21] = [
     "UploadPart",
 ];
 const REQUESTED_METHOD: &str = "access-control-request-method";
-/// The headers that a preflight request may name. A request that names more matches no rule.
-const REQUESTED_HEADERS_MAX: usize = 100;
 
 /// Marks a request that [`admit_page`] has admitted. Only S3 may answer it.
 #[derive(Clone, Copy)]
@@ -112,31 +110,8 @@ pub(in super::super) async fn admit_page(port: &Port, head: &Parts, refusal: Ref
 
 /// The headers with which the first matching rule allows a request. `None` if no rule matches.
 pub(super) fn headers(port: &Port, head: &Parts, bucket: &str) -> Option<HeaderMap> {
-    let origin = header(&head.headers, "origin")?;
-    let method = header(&head.headers, REQUESTED_METHOD).unwrap_or(head.method.as_str());
-    let listed = header(&head.headers, "access-control-request-headers").into_iter().flat_map(|names| names.split(','));
-    let requested: Vec<String> =
-        listed.map(|name| name.trim().to_ascii_lowercase()).filter(|name| !name.is_empty()).collect();
-    if requested.len() > REQUESTED_HEADERS_MAX {
-        return None;
-    }
-    let rule = rules(port, bucket).into_iter().find(|rule| rule.allows(origin, method, &requested))?;
-    let (allowed_origin, credentials) = if rule.is_for_anyone() { ("*", "") } else { (origin, "true") };
-    let mut headers = HeaderMap::new();
-    for (name, value) in [
-        ("access-control-allow-origin", allowed_origin.to_owned()),
-        ("access-control-allow-credentials", credentials.to_owned()),
-        ("access-control-allow-methods", rule.allowed_methods.join(", ")),
-        ("access-control-allow-headers", requested.join(", ")),
-        ("access-control-expose-headers", rule.expose_headers.join(", ")),
-        ("access-control-max-age", rule.max_age_seconds.map_or_else(String::new, |seconds| seconds.to_string())),
-        ("vary", "Origin, Access-Control-Request-Headers, Access-Control-Request-Method".to_owned()),
-    ] {
-        if let Some(value) = HeaderValue::try_from(value).ok().filter(|value| !value.is_empty()) {
-            headers.insert(name, value);
-        }
-    }
-    Some(headers)
+    let state = &port.core.view.now().state;
+    buckets::cors_headers(&Query::new(state, &port.core.scope), bucket, head.method.as_str(), &head.headers)
 }
 
 /// Answers a preflight request. The caller adds the [`headers`], as to any other response.

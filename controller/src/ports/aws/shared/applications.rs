@@ -7,7 +7,7 @@ use axum::body::Body;
 use axum::extract::Request;
 use axum::http::{HeaderMap, HeaderValue, StatusCode, Uri, Version, header};
 use axum::response::{IntoResponse as _, Response};
-use drydock_model::published::{Reader, is_application_host, split_authority, split_target};
+use drydock_model::published::{PLAIN_HEADER, Reader, is_application_host, split_authority, split_target};
 use hyper::client::conn::{http1, http2};
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use tokio::io::{AsyncRead, AsyncWrite};
@@ -86,6 +86,9 @@ pub(in super::super) async fn respond(
         let authority = if needs_host { host } else { &route.authority };
         if needs_host {
             request.headers_mut().insert(header::HOST, HeaderValue::from_str(host).map_err(io::Error::other)?);
+        }
+        if entry.is_distribution() {
+            request.headers_mut().insert(PLAIN_HEADER, HeaderValue::from_static("true"));
         }
         let version = request.version();
         let origin = if version == Version::HTTP_2 { format!("http://{authority}") } else { String::new() };

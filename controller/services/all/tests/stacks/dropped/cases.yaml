@@ -18,7 +18,8 @@ Skipped: [B, Private, Through, OfB, Inner, Guests, Logs, Given, Secret, Second, 
 
 History: [LastModifiedTimestamp, LastModified, lastModified, LastModifiedTime, lastModifiedTime, LastModifiedDate, RevisionId, revisionId, updatedAt,
   LastUpdatedDate, lastUpdatedDate, ETag, LockToken, AlarmConfigurationUpdatedTimestamp, LastModificationDate, LastChangedDate, lastUpdatedTime,
-  LastUpdateTimestamp, lastModifiedTimeStamp, LastUpdateAssociationDate, ModifiedAt, updateDate, updated_at, updated, updateStatus, StreamLabel]
+  LastUpdateTimestamp, lastModifiedTimeStamp, LastUpdateAssociationDate, ModifiedAt, updateDate, updated_at, updated, updateStatus, StreamLabel,
+  UpdateDate]
 
 # The reads that show a type's resources. <It> is the physical id, and <It.Arn> an attribute. For other types, the tables' rows are compared.
 # Only a real controller answers the reads of log groups, parameters and secrets, so their updates are only known to succeed.
@@ -324,7 +325,7 @@ Cases:
     History: [CodeSha256]
     With: {Environment: !Ref AWS::NoValue}
     # Lambda's model asks for an object, a zip or an image.
-    Required: {Code/ZipFile: InvalidParameterValueException}
+    Required: {Code/ZipFile: The function has no code}
   FunctionAlias:
     Values: {ProvisionedConcurrencyConfig: {ProvisionedConcurrentExecutions: 1}}
   GlobalTable:
@@ -588,5 +589,8 @@ Cases:
       TracingConfiguration: {Enabled: true}
       EncryptionConfiguration: {Type: CUSTOMER_MANAGED_KMS_KEY, KmsKeyId: !GetAtt Key.Arn}
       LoggingConfiguration: {Level: ALL, IncludeExecutionData: true, Destinations: [{CloudWatchLogsLogGroup: {LogGroupArn: !GetAtt Logs.Arn}}]}
+  SearchDomain:
+    # UpdateDomainConfig keeps the fields that a request omits, and a dropped version starts no upgrade.
+    Gaps: [EBSOptions, EBSOptions/VolumeSize, EngineVersion]
   Zone:
     Values: {QueryLoggingConfig: {CloudWatchLogsLogGroupArn: !GetAtt Logs.Arn}}

@@ -7,7 +7,8 @@ use drydock_kit::table::{Answered, Kind, Members, Records};
 use drydock_kit::{AwsError, Leader, refused};
 use serde_json::Value;
 
-use super::{DISTRIBUTION, VERSIONED, current, policies};
+use crate::policies;
+use crate::table::{DISTRIBUTION, VERSIONED, current};
 
 /// Characters of a function's name, as on AWS.
 const NAME_CHARS_MAX: usize = 64;
@@ -22,7 +23,7 @@ const USES: [(&str, &str, &str); 7] = [
     (PUBLIC_KEY.name, KEY_GROUP.name, "PublicKeyInUse"),
 ];
 
-pub(super) const VPC_ORIGIN: Kind = Kind {
+pub(crate) const VPC_ORIGIN: Kind = Kind {
     name: "VPC origin",
     id: Some(("Id", "vo_{hex16}")),
     changed: r#"{ "ETag": "ET{HEX16}", "LastModifiedTime": "{now}", "Name": "{VpcOriginEndpointConfig.Name}" }"#,
@@ -34,11 +35,11 @@ pub(super) const VPC_ORIGIN: Kind = Kind {
     unique: &["Name"],
     missing: ("EntityNotFound", "The specified VPC origin does not exist."),
     exists: ("EntityAlreadyExists", "Another VPC origin with the same name already exists."),
-    promises: "it has neither a network interface nor a security group",
+    promises: "leads to its load balancer, but has neither a network interface nor a security group",
     ..VERSIONED
 };
 
-pub(super) const PUBLIC_KEY: Kind = Kind {
+pub(crate) const PUBLIC_KEY: Kind = Kind {
     name: "public key",
     id: Some(("Id", "K{HEX16}")),
     changed: r#"{ "ETag": "ET{HEX16}", "LastModifiedTime": "{now}", "Name": "{PublicKeyConfig.Name}" }"#,
@@ -46,22 +47,24 @@ pub(super) const PUBLIC_KEY: Kind = Kind {
     unique: &["Name"],
     missing: ("NoSuchPublicKey", "The specified public key does not exist."),
     exists: ("PublicKeyAlreadyExists", "Another public key with the same name already exists."),
+    acts: false,
     promises: "no signature is verified",
     ..VERSIONED
 };
 
-pub(super) const KEY_GROUP: Kind = Kind {
+pub(crate) const KEY_GROUP: Kind = Kind {
     name: "key group",
     id: Some(("Id", "{uuid}")),
     changed: r#"{ "ETag": "ET{HEX16}", "LastModifiedTime": "{now}", "Name": "{KeyGroupConfig.Name}" }"#,
     unique: &["Name"],
     missing: ("NoSuchResource", "The specified key group does not exist."),
     exists: ("KeyGroupAlreadyExists", "Another key group with the same name already exists."),
+    acts: false,
     promises: "no signature is verified",
     ..VERSIONED
 };
 
-pub(super) const FUNCTION: Kind = Kind {
+pub(crate) const FUNCTION: Kind = Kind {
     name: "function",
     key: &["Name"],
     made: r#"{
@@ -76,7 +79,7 @@ pub(super) const FUNCTION: Kind = Kind {
     ..Kind::PLAIN
 };
 
-pub(super) const LIVE_FUNCTION: Kind = Kind {
+pub(crate) const LIVE_FUNCTION: Kind = Kind {
     name: "published function",
     made: r#"{ "Stage": "LIVE", "Status": "UNASSOCIATED" }"#,
     changed: "{}",
@@ -85,7 +88,7 @@ pub(super) const LIVE_FUNCTION: Kind = Kind {
     ..FUNCTION
 };
 
-pub(super) const MONITORING: Kind = Kind {
+pub(crate) const MONITORING: Kind = Kind {
     name: "monitoring subscription",
     key: &["DistributionId"],
     missing: (
@@ -97,14 +100,14 @@ pub(super) const MONITORING: Kind = Kind {
     ..Kind::PLAIN
 };
 
-pub(super) const FUNCTION_SUMMARY: &str = r#"{ "ETag": "{ETag}", "FunctionSummary": {
+pub(crate) const FUNCTION_SUMMARY: &str = r#"{ "ETag": "{ETag}", "FunctionSummary": {
     "Name": "{Name}", "Status": "{Status}", "FunctionConfig": "{FunctionConfig}", "FunctionMetadata": {
         "FunctionARN": "{FunctionARN}", "Stage": "{Stage}", "CreatedTime": "{CreatedTime}", "LastModifiedTime": "{LastModifiedTime}"
     }
 } }"#;
 
 /// Refuses to delete a resource that has changed, or that another resource refers to.
-pub(super) fn check_unused(records: &Records<'_>, kind: &Kind, request: &mut Members) -> Result<(), AwsError> {
+pub(crate) fn check_unused(records: &Records<'_>, kind: &Kind, request: &mut Members) -> Result<(), AwsError> {
     let resource = current(records, kind.name, request)?;
     let reference = text(&resource, if kind.name == FUNCTION.name { kind.arn } else { "Id" });
     for (_, user_kind, exception) in USES.into_iter().filter(|(used, ..)| *used == kind.name) {
@@ -124,7 +127,7 @@ fn mentions(value: &Value, reference: &str) -> bool {
     }
 }
 
-pub(super) fn screen_function(_: &Leader<'_>, request: &mut Members) -> Result<(), AwsError> {
+pub(crate) fn screen_function(_: &Leader<'_>, request: &mut Members) -> Result<(), AwsError> {
     let name = text(request, "Name");
     if (1..=NAME_CHARS_MAX).contains(&name.len())
         && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte))
@@ -134,7 +137,7 @@ pub(super) fn screen_function(_: &Leader<'_>, request: &mut Members) -> Result<(
     Err(refused(Aws, "InvalidArgument", format!("Name must have 1 to {NAME_CHARS_MAX} letters, digits, '_' and '-'.")))
 }
 
-pub(super) fn copy_for_publication(records: &Records<'_>, request: &mut Members) -> Result<(), AwsError> {
+pub(crate) fn copy_for_publication(records: &Records<'_>, request: &mut Members) -> Result<(), AwsError> {
     *request = current(records, FUNCTION.name, request)?;
     Ok(())
 }
@@ -145,7 +148,7 @@ fn staged_function(records: &Records<'_>, request: &Members) -> Answered {
     Ok(records.named(kind, request)?.1.members)
 }
 
-pub(super) fn describe_function(records: &Records<'_>, request: &Members) -> Answered {
+pub(crate) fn describe_function(records: &Records<'_>, request: &Members) -> Answered {
     let mut function = staged_function(records, request)?;
     if let Ok((_, live)) = records.named(&LIVE_FUNCTION, request) {
         function.extend(some(&live.members, &["Status"]));
@@ -153,6 +156,6 @@ pub(super) fn describe_function(records: &Records<'_>, request: &Members) -> Ans
     Ok(records.filling(&[&function]).members(FUNCTION_SUMMARY))
 }
 
-pub(super) fn get_function(records: &Records<'_>, request: &Members) -> Answered {
+pub(crate) fn get_function(records: &Records<'_>, request: &Members) -> Answered {
     Ok(some(&staged_function(records, request)?, &["FunctionCode", "ETag"]))
 }

@@ -2,11 +2,11 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use drydock_kit::resources::{ResourceType, Run, Step, Stop, items, text};
+use drydock_kit::resources::{Exceptions, ResourceType, Run, Step, Stop, items, text};
 use drydock_kit::table::Members;
 use serde_json::{Value, json};
 
-use super::counted;
+use crate::table::counted;
 
 /// The names that differ between a template and the API.
 const RENAMED: [(&str, &str); 7] = [
@@ -19,14 +19,23 @@ const RENAMED: [(&str, &str); 7] = [
     ("SslSupportMethod", "SSLSupportMethod"),
 ];
 
-pub(crate) const TYPES: &[ResourceType] = &[
-    ResourceType::new("AWS::CloudFront::Distribution", put, delete_distribution).recorded(),
-    ResourceType::new("AWS::CloudFront::OriginAccessControl", put, delete).recorded(),
-    ResourceType::new("AWS::CloudFront::CloudFrontOriginAccessIdentity", put, delete).recorded(),
-    ResourceType::new("AWS::CloudFront::CachePolicy", put, delete).recorded(),
-    ResourceType::new("AWS::CloudFront::OriginRequestPolicy", put, delete).recorded(),
-    ResourceType::new("AWS::CloudFront::ResponseHeadersPolicy", put, delete).recorded(),
-    ResourceType::new("AWS::CloudFront::VpcOrigin", put, delete).recorded(),
+const EXCEPTIONS: Exceptions = Exceptions {
+    missing: "EntityNotFound NoSuchCachePolicy NoSuchCloudFrontOriginAccessIdentity NoSuchDistribution NoSuchFunctionExists \
+        NoSuchMonitoringSubscription NoSuchOriginAccessControl NoSuchOriginRequestPolicy NoSuchPublicKey NoSuchResource \
+        NoSuchResponseHeadersPolicy",
+    in_use: "CachePolicyInUse CannotDeleteEntityWhileInUse FunctionInUse OriginRequestPolicyInUse PublicKeyInUse \
+        ResourceInUse ResponseHeadersPolicyInUse",
+    existing: "",
+};
+
+pub(crate) const TYPES: &[ResourceType] = &EXCEPTIONS.with_types([
+    ResourceType::new("AWS::CloudFront::Distribution", put, delete_distribution),
+    ResourceType::new("AWS::CloudFront::OriginAccessControl", put, delete),
+    ResourceType::new("AWS::CloudFront::CloudFrontOriginAccessIdentity", put, delete),
+    ResourceType::new("AWS::CloudFront::CachePolicy", put, delete),
+    ResourceType::new("AWS::CloudFront::OriginRequestPolicy", put, delete),
+    ResourceType::new("AWS::CloudFront::ResponseHeadersPolicy", put, delete),
+    ResourceType::new("AWS::CloudFront::VpcOrigin", put, delete),
     ResourceType::new("AWS::CloudFront::PublicKey", put, delete).recorded(),
     ResourceType::new("AWS::CloudFront::KeyGroup", put, delete).recorded(),
     ResourceType::new("AWS::CloudFront::Function", put_function, delete).named("Name", 64).recorded(),
@@ -35,7 +44,7 @@ pub(crate) const TYPES: &[ResourceType] = &[
     })
     .modifier()
     .recorded(),
-];
+]);
 
 /// The end of the type's name, which is also the end of its operations' names.
 fn noun<'a>(run: &Run<'a>) -> &'a str {

@@ -1,8 +1,4 @@
-//! CloudFront: distributions, their invalidations, and their access to buckets. No content is served.
-
-mod parts;
-mod policies;
-mod resource_types;
+//! CloudFront's kinds of resources and its operations.
 
 use drydock_kit::Origin::Aws;
 use drydock_kit::table::reads::page;
@@ -10,24 +6,29 @@ use drydock_kit::table::rows::set;
 use drydock_kit::table::template::{at, text};
 use drydock_kit::table::{Answered, Does, Endpoint, Kind, Members, Operation, Pages, Record, Records, Table, Tagging};
 use drydock_kit::{AwsError, Protocol, SCHEMA_KEPT_DATA, refused};
-pub(crate) use resource_types::TYPES;
 use serde_json::{Value, json};
 
-const DISTRIBUTION: &str = "distribution";
-const INVALIDATION: &str = "invalidation";
-const CONTROL: &str = "origin access control";
-const IDENTITY: &str = "origin access identity";
+use crate::{frontends, parts, policies};
+
+pub(crate) const DISTRIBUTION: &str = "distribution";
+pub(crate) const INVALIDATION: &str = "invalidation";
+pub(crate) const CONTROL: &str = "origin access control";
+pub(crate) const IDENTITY: &str = "origin access identity";
 
 /// The part that all kinds with an id and an ETag share.
-const VERSIONED: Kind = Kind {
+pub(crate) const VERSIONED: Kind = Kind {
     key: &["Id"],
     id: Some(("Id", "E{HEX16}")),
     changed: r#"{ "ETag": "ET{HEX16}" }"#,
-    promises: "no request is signed with it",
+    acts: true,
+    promises: "a bucket's policy can name it",
     ..Kind::PLAIN
 };
 
-pub(super) const TABLE: Table = Table {
+/// This operation is Drydock's own.
+const OVERVIEW: &str = "ListDistributionStates";
+
+pub(crate) const TABLE: Table = Table {
     name: "cloudfront",
     title: "CloudFront",
     endpoint: Endpoint::new(&[Protocol::RestXml], "cloudfront", "").global(),
@@ -56,7 +57,7 @@ pub(super) const TABLE: Table = Table {
             unique: &["CallerReference"],
             missing: ("NoSuchDistribution", "The specified distribution does not exist."),
             exists: ("DistributionAlreadyExists", "The caller reference is associated with another distribution."),
-            promises: "its domain name serves no content; the ids of its policies and functions aren't checked",
+            promises: "[serves](../services/cloudfront.md) its origins through the edges",
             ..VERSIONED
         },
         Kind {
@@ -66,13 +67,15 @@ pub(super) const TABLE: Table = Table {
             made: r#"{ "Status": "Completed", "CreateTime": "{now}" }"#,
             missing: ("NoSuchInvalidation", "The specified invalidation does not exist."),
             of: Some(DISTRIBUTION),
-            promises: "there is no cache",
+            acts: true,
+            promises: "removes paths from the edges' caches",
             ..Kind::PLAIN
         },
         Kind {
             name: CONTROL,
             changed: r#"{ "ETag": "ET{HEX16}", "Name": "{OriginAccessControlConfig.Name}" }"#,
             unique: &["Name"],
+            promises: "a distribution reads a bucket as CloudFront's service principal",
             missing: ("NoSuchOriginAccessControl", "The origin access control does not exist."),
             exists: ("OriginAccessControlAlreadyExists", "An origin access control with the same name already exists."),
             ..VERSIONED
@@ -94,8 +97,10 @@ pub(super) const TABLE: Table = Table {
         parts::MONITORING,
     ],
     operations: &[
-        Operation::added("CreateDistribution", Does::Create, DISTRIBUTION, ONE_DISTRIBUTION),
-        Operation::added("CreateDistributionWithTags", Does::Create, DISTRIBUTION, ONE_DISTRIBUTION).prepared(flatten),
+        Operation::added("CreateDistribution", Does::Create, DISTRIBUTION, ONE_DISTRIBUTION).then(frontends::follow),
+        Operation::added("CreateDistributionWithTags", Does::Create, DISTRIBUTION, ONE_DISTRIBUTION)
+            .prepared(flatten)
+            .then(frontends::follow),
         Operation::new("GetDistribution", Does::Get, DISTRIBUTION, ONE_DISTRIBUTION),
         Operation::new(
             "GetDistributionConfig",
@@ -103,10 +108,16 @@ pub(super) const TABLE: Table = Table {
             DISTRIBUTION,
             r#"{ "DistributionConfig": "{DistributionConfig}", "ETag": "{ETag}" }"#,
         ),
-        Operation::added("UpdateDistribution", Does::Change, DISTRIBUTION, ONE_DISTRIBUTION).prepared(check_update),
-        Operation::added("DeleteDistribution", Does::Delete, DISTRIBUTION, "{}").prepared(disabled),
+        Operation::added("UpdateDistribution", Does::Change, DISTRIBUTION, ONE_DISTRIBUTION)
+            .prepared(check_update)
+            .then(frontends::follow),
+        Operation::added("DeleteDistribution", Does::Delete, DISTRIBUTION, "{}")
+            .prepared(disabled)
+            .then(frontends::follow),
+        Operation::new(OVERVIEW, Does::Answer(crate::overview::list), DISTRIBUTION, "").for_grpc(&[]),
         Operation::new("ListDistributions", Does::Answer(list_distributions), DISTRIBUTION, ""),
-        Operation::added("CreateInvalidation", Does::Create, INVALIDATION, ONE_INVALIDATION),
+        Operation::added("CreateInvalidation", Does::Create, INVALIDATION, ONE_INVALIDATION)
+            .then(frontends::invalidate),
         Operation::new("GetInvalidation", Does::Get, INVALIDATION, ONE_INVALIDATION),
         Operation::added("CreateOriginAccessControl", Does::Create, CONTROL, ONE_CONTROL),
         Operation::new("GetOriginAccessControl", Does::Get, CONTROL, ONE_CONTROL),
@@ -280,7 +291,7 @@ fn with_certificate(_: &Records<'_>, members: &mut Members) -> Result<(), AwsErr
 }
 
 /// The resource that a request names, if the request has its latest ETag.
-fn current(records: &Records<'_>, kind: &str, given: &mut Members) -> Result<Members, AwsError> {
+pub(crate) fn current(records: &Records<'_>, kind: &str, given: &mut Members) -> Result<Members, AwsError> {
     let known = records.named(records.kind(kind), given)?.1.members;
     match given.remove("IfMatch") {
         None => {
@@ -323,7 +334,7 @@ fn list_distributions(records: &Records<'_>, given: &Members) -> Answered {
 }
 
 /// A page in the form that all of CloudFront's lists have.
-fn list_page(
+pub(crate) fn list_page(
     records: &Records<'_>,
     kind: &Kind,
     given: &Members,
@@ -342,6 +353,6 @@ fn list_page(
 }
 
 /// CloudFront's API wraps each list with its length.
-fn counted(items: &[impl serde::Serialize]) -> Value {
+pub(crate) fn counted(items: &[impl serde::Serialize]) -> Value {
     json!({ "Quantity": items.len(), "Items": items })
 }

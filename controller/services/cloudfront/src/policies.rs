@@ -5,10 +5,10 @@ use drydock_kit::table::template::text;
 use drydock_kit::table::{Answered, Kind, Members, Record, Records, reads};
 use serde_json::{Value, json};
 
-use super::{VERSIONED, counted, list_page};
+use crate::table::{VERSIONED, counted, list_page};
 
-const DAY_SECONDS: u32 = 86_400;
-const YEAR_SECONDS: u32 = 365 * DAY_SECONDS;
+pub(crate) const DAY_SECONDS: u32 = 86_400;
+pub(crate) const YEAR_SECONDS: u32 = 365 * DAY_SECONDS;
 const ORIGIN_CACHE_HEADERS: &str = "whitelist host origin x-http-method-override x-http-method x-method-override";
 const CLOUDFRONT_HEADERS: &str = "allViewerAndWhitelistCloudFront CloudFront-Forwarded-Proto CloudFront-Is-Android-Viewer \
     CloudFront-Is-Desktop-Viewer CloudFront-Is-IOS-Viewer CloudFront-Is-Mobile-Viewer CloudFront-Is-SmartTV-Viewer \
@@ -17,7 +17,7 @@ const CLOUDFRONT_HEADERS: &str = "allViewerAndWhitelistCloudFront CloudFront-For
     CloudFront-Viewer-Http-Version CloudFront-Viewer-Latitude CloudFront-Viewer-Longitude CloudFront-Viewer-Metro-Code \
     CloudFront-Viewer-Postal-Code CloudFront-Viewer-Time-Zone CloudFront-Viewer-TLS";
 
-pub(super) const CACHE: Kind = Kind {
+pub(crate) const CACHE: Kind = Kind {
     name: "cache policy",
     id: Some(("Id", "{uuid}")),
     changed: r#"{ "ETag": "ET{HEX16}", "LastModifiedTime": "{now}", "Name": "{CachePolicyConfig.Name}" }"#,
@@ -26,11 +26,11 @@ pub(super) const CACHE: Kind = Kind {
     unique: &["Name"],
     missing: ("NoSuchCachePolicy", "The specified cache policy does not exist."),
     exists: ("CachePolicyAlreadyExists", "Another cache policy with the same name already exists."),
-    promises: "there is no cache",
+    promises: "chooses the cache key and the times to live",
     ..VERSIONED
 };
 
-pub(super) const ORIGIN_REQUEST: Kind = Kind {
+pub(crate) const ORIGIN_REQUEST: Kind = Kind {
     name: "origin request policy",
     id: Some(("Id", "{uuid}")),
     changed: r#"{ "ETag": "ET{HEX16}", "LastModifiedTime": "{now}", "Name": "{OriginRequestPolicyConfig.Name}" }"#,
@@ -38,11 +38,11 @@ pub(super) const ORIGIN_REQUEST: Kind = Kind {
     unique: &["Name"],
     missing: ("NoSuchOriginRequestPolicy", "The specified origin request policy does not exist."),
     exists: ("OriginRequestPolicyAlreadyExists", "Another origin request policy with the same name already exists."),
-    promises: "no request is forwarded",
+    promises: "chooses the headers, cookies and queries that the origin gets",
     ..VERSIONED
 };
 
-pub(super) const RESPONSE_HEADERS: Kind = Kind {
+pub(crate) const RESPONSE_HEADERS: Kind = Kind {
     name: "response headers policy",
     id: Some(("Id", "{uuid}")),
     changed: r#"{ "ETag": "ET{HEX16}", "LastModifiedTime": "{now}", "Name": "{ResponseHeadersPolicyConfig.Name}" }"#,
@@ -53,11 +53,11 @@ pub(super) const RESPONSE_HEADERS: Kind = Kind {
         "ResponseHeadersPolicyAlreadyExists",
         "Another response headers policy with the same name already exists.",
     ),
-    promises: "no header is added",
+    promises: "adds and removes headers",
     ..VERSIONED
 };
 
-pub(super) fn list(records: &Records<'_>, kind: &Kind, noun: &str, request: &Members) -> Answered {
+pub(crate) fn list(records: &Records<'_>, kind: &Kind, noun: &str, request: &Members) -> Answered {
     let type_of = |policy: &Record| if records.named(kind, &policy.members).is_ok() { "custom" } else { "managed" };
     let mut policies = reads::all(records, kind);
     policies.retain(|policy| ["", type_of(policy)].contains(&text(request, "Type")));

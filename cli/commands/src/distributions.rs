@@ -1,0 +1,45 @@
+//! Finds the distributions of CloudFront and their URLs, for `ps` and `dev`.
+
+use drydock_client::client::Kind;
+use drydock_client::context::Context;
+use drydock_client::failure::Failure;
+use drydock_client::tables;
+use drydock_model::published::frontend_urls;
+use serde::Deserialize;
+use serde_json::json;
+
+use super::database::parse;
+use super::edge;
+
+/// A distribution.
+#[derive(Debug, Deserialize)]
+pub struct Distribution {
+    /// Its id.
+    pub name: String,
+    arn: String,
+    aliases: Vec<String>,
+    pub(super) region: String,
+    pub(super) status: String,
+    /// Where it answers on this machine.
+    #[serde(skip)]
+    pub urls: Vec<String>,
+}
+
+/// The distributions of all regions. A controller of an earlier release serves none.
+///
+/// # Errors
+/// Those of the calls.
+pub async fn all(context: &Context) -> Result<Vec<Distribution>, Failure> {
+    let response = tables::call(&context.client, Kind::Read, "cloudfront", "ListDistributionStates", &json!({})).await;
+    let response = match response {
+        Ok(response) => response,
+        Err(failure) if failure.is_exception("UnknownOperationException") => return Ok(Vec::new()),
+        Err(failure) => return failure.unless_unimplemented(),
+    };
+    let mut all: Vec<Distribution> = parse(&response["distributions"])?;
+    if !all.is_empty() {
+        let places = edge::places(context).await?;
+        all.iter_mut().for_each(|one| one.urls = frontend_urls(&one.arn, &one.aliases, &places));
+    }
+    Ok(all)
+}
