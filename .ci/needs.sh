@@ -11,7 +11,7 @@ export DRYDOCK_TEST_STACK=${DRYDOCK_TEST_STACK:-$(git -C "$checkout" rev-parse H
 export DRYDOCK_TEST_PYTHON=$PWD/$plugin_tools/bin/python DRYDOCK_TEST_CDK=$PWD/$cdk/bin/python DRYDOCK_TEST_SAM=$PWD/$sam
 export DRYDOCK_TEST_PROVIDERS=$PWD/$terraform/plugins DRYDOCK_TEST_OPENTOFU=$PWD/$opentofu DRYDOCK_TEST_ENGINES=$engines_image
 export DRYDOCK_TEST_GO_CLIENT=$PWD/$go_client/client DRYDOCK_TEST_AWS2=$PWD/$aws2/bin/aws TEST_IMAGES=$PWD/$engines/images.tar
-export DRYDOCK_TEST_LIBRARIES=$PWD/$libraries
+export DRYDOCK_TEST_LIBRARIES=$PWD/$libraries DRYDOCK_TEST_OPENSEARCH=$PWD/$opensearch
 export PATH=$PWD/$compose/bin:$PWD/$terraform/bin:$PWD/$aws_clients/bin:$PATH
 PATH+=:$PWD/$deploy_tools/bin:$PWD/$prometheus/bin:$PWD/$session_plugin/bin:$PWD/$linters/bin:$PWD/target/cargo-deny/bin
 PATH+=:$PWD/target/cargo-nextest/bin:$PWD/$terragrunt/bin
@@ -58,6 +58,7 @@ has_compose() { [ -x "$compose/bin/docker-compose" ]; }
 has_deployers() { is_installed "$deploy_tools" "${deploy_packages[@]}"; }
 has_go() { is_installed "$go_client" "$(sha256sum tests/clients/laptop/go/main.go)"; }
 has_libraries() { is_installed "$libraries" "${library_packages[@]}"; }
+has_opensearch() { is_installed "$opensearch" "${opensearch_packages[@]}"; }
 has_opentofu() { is_installed "$opentofu" "${opentofu_packages[@]}"; }
 # The plugin comes from this tree, so each run installs it again.
 has_pytest() { [ -e "$scratch/plugin-installed" ]; }

@@ -31,6 +31,9 @@ linters=target/linters
 # OpenTofu, and the newer major version of the AWS provider.
 opentofu=target/opentofu
 opentofu_packages=(opentofu=1.11 terraform-provider-aws=6.46)
+# The engine of search domains, from which a test builds an image. It fails on the newest Java.
+opensearch=target/opensearch
+opensearch_packages=(opensearch=2.19 openjdk=21)
 # Debian's package of Prometheus would start a service.
 prometheus=target/prometheus
 # AWS's session-manager-plugin.
@@ -186,6 +189,11 @@ install_guest() {
 }
 
 engines_digest() { tree_files | grep -E '^tests/engines/|^examples/shop/app/shop.py$' | digest; }
+
+install_opensearch() {
+    from_conda "$opensearch" --relocate-prefix /opt/opensearch "${opensearch_packages[@]}"
+    echo "${opensearch_packages[*]}" >"$opensearch/complete"
+}
 
 install_engines() {
     # Without it, make-image would leave out MySQL and Redis 7.2.

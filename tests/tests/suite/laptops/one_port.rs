@@ -137,6 +137,13 @@ async fn dev_chooses_the_image_if_the_engine_has_another_network() -> Result<()>
     run_natively("machine.py other_network").await
 }
 
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full; needs boto3, chromium, docker, dockerd, engines, opensearch, pytest, terraform"]
+async fn a_reader_of_the_library_signs_in_finds_a_book_and_gets_a_mail() -> Result<()> {
+    let engine = drydock_tests::provided("DRYDOCK_TEST_OPENSEARCH")?;
+    run_with_terraform(&format!("library.py '{engine}'"), Reach::Laptop).await
+}
+
 async fn run_with_terraform(script: &str, reach: Reach) -> Result<()> {
     let python = python("boto3")?;
     let image = engines::image()?;
