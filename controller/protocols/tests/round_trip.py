@@ -62,6 +62,8 @@ class Values:
                         pair = self.of(member, depth + 1)
                     if pair is not None:
                         pairs[name] = pair
+            if shape.is_tagged_union:
+                pairs = dict(list(pairs.items())[:1])
             # Forms can't tell an empty one from none.
             return split(pairs) if pairs or depth == 0 else None
         if kind in ("list", "map") and depth >= DEPTH_MAX:
