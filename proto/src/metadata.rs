@@ -1,4 +1,4 @@
-//! Keys of gRPC's metadata, which clients, agents and controllers must spell alike.
+//! Keys of gRPC's metadata and names of headers, which clients, agents, edges and controllers must spell alike.
 
 /// Of an answer: the index of the log that it has seen.
 pub const APPLIED_INDEX_KEY: &str = "drydock-applied-index";
@@ -8,3 +8,6 @@ pub const CONSISTENCY_KEY: &str = "drydock-consistency";
 pub const MIN_INDEX_KEY: &str = "drydock-min-index";
 /// Of a request: the region that it is for, where that isn't the controllers' own.
 pub const REGION_KEY: &str = "drydock-region";
+/// The AWS port adds this header to a distribution's request that has arrived without TLS. The viewer counts as one with HTTPS, so it
+/// needs no root certificate, but redirects keep its scheme.
+pub const PLAIN_HEADER: &str = "x-drydock-plain";

@@ -25,8 +25,6 @@ pub const CLOUDFRONT: &str = "cloudfront";
 /// The domain of OpenSearch's domains.
 pub const ES: &str = "es";
 const DOMAINS: [&str; 6] = [ELB, EXECUTE_API, LAMBDA_URL, ECS, CLOUDFRONT, ES];
-/// The AWS port adds this header to a distribution's request that has arrived without TLS, so that redirects keep the viewer's scheme.
-pub const PLAIN_HEADER: &str = "x-drydock-plain";
 const PATH_PREFIX: &str = "/_drydock/";
 
 /// The names that a certificate needs for [`AWS_HOST`], with a host prefix or a bucket.

@@ -229,6 +229,12 @@ impl Statement {
         self.actions.excepted.as_deref().unwrap_or(&[])
     }
 
+    /// The texts in `Resource`.
+    #[must_use]
+    pub fn resources(&self) -> &[String] {
+        self.resources.listed.as_deref().unwrap_or(&[])
+    }
+
     /// The accounts, users, roles and `*` in `Principal`.
     #[must_use]
     pub fn identities(&self) -> &[String] {

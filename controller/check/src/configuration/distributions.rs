@@ -2,17 +2,17 @@
 //! region examines all of them, and reports on its own load balancers and buckets.
 
 use drydock_kit::Premise;
-use drydock_proto::control::Respect;
+use drydock_proto::control::{FindingResource, Respect};
 use drydock_proto::edge::{CacheBehavior, RequestValues};
 use drydock_proto::elasticloadbalancingv2::{self as elb, Listener, LoadBalancerSchemeEnum, ProtocolEnum};
 use drydock_services::cloudfront::compile;
 use drydock_services::cloudfront::configuration::{Distribution, Origin, OriginProtocol, ViewerProtocol};
-use drydock_services::cloudfront::origins::{self, Balancer, Bucket, BucketReader, Destination};
+use drydock_services::cloudfront::origins::{Balancer, Bucket, BucketReader, Destination, Finder};
 use drydock_storage::buckets::{OutsideRead, Outsider, region_of};
 use serde::Deserialize;
-use serde_json::{Value, json};
+use serde_json::json;
 
-use crate::{Account, Consequence, Report, Rule, Unreadable, is_placeholder};
+use crate::{Account, Consequence, Draft, Report, Rule, Unreadable, is_placeholder};
 
 const TYPE: &str = "AWS::CloudFront::Distribution";
 /// The only region whose certificates CloudFront takes.
@@ -46,6 +46,12 @@ struct Certificate {
     subject_alternative_names: Vec<String>,
 }
 
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct BucketPolicy {
+    policy: String,
+}
+
 /// One behaviour with one of its origins.
 struct Route<'a, 's> {
     account: &'a Account<'s>,
@@ -53,6 +59,7 @@ struct Route<'a, 's> {
     behavior: &'a CacheBehavior,
     /// Viewers that may use either protocol might never use HTTPS.
     has_only_https_viewers: bool,
+    has_function: bool,
     origin: &'a Origin,
 }
 
@@ -60,6 +67,7 @@ pub(super) fn examine(account: &Account<'_>, report: &mut Report) -> Result<(), 
     let (state, scope) = (account.query.state, &Distribution::home(account.query.scope));
     // A check of templates has only the region of its stacks.
     let owns_distributions = account.is_offline() || scope == account.query.scope;
+    let finder = Finder::new(state);
     for distribution in Distribution::all(state, scope) {
         let distribution =
             &distribution.map_err(|reason| Unreadable::Malformed("cloudfront:GetDistribution".to_owned(), reason))?;
@@ -67,15 +75,16 @@ pub(super) fn examine(account: &Account<'_>, report: &mut Report) -> Result<(), 
             examine_certificate(account, distribution, report);
         }
         let config = &distribution.config;
-        // A function can change the host and the origin of a request.
-        for behavior in config.behaviors().filter(|behavior| config.enabled && behavior.functions().next().is_none()) {
+        for behavior in config.behaviors().filter(|_| config.enabled) {
             let compiled = &compile::behavior(state, scope, behavior);
             let has_only_https_viewers = !matches!(behavior.viewer_protocol_policy, ViewerProtocol::AllowAll);
+            let has_function = behavior.functions().next().is_some();
             for origin in config.origins_of(behavior) {
-                let route = Route { account, distribution, behavior: compiled, has_only_https_viewers, origin };
-                match origins::destination(state, scope, origin) {
+                let route =
+                    Route { account, distribution, behavior: compiled, has_only_https_viewers, has_function, origin };
+                match finder.destination(scope, origin) {
                     Destination::Balancer(balancer) => route.examine_balancer(&balancer, report)?,
-                    Destination::Bucket(bucket) => route.examine_bucket(&bucket, report),
+                    Destination::Bucket(bucket) => route.examine_bucket(&bucket, report)?,
                     Destination::Gateway(_) if owns_distributions => route.examine_gateway(report),
                     Destination::Gateway(_) | Destination::Outside => {}
                 }
@@ -107,6 +116,15 @@ fn examine_certificate(account: &Account<'_>, distribution: &Distribution, repor
 }
 
 impl Route<'_, '_> {
+    fn finding(&self, resource: FindingResource, cause: String) -> Draft {
+        if self.has_function {
+            let doubt = "The behaviour has a function, which may choose another host or origin.";
+            BAD_ORIGIN.not_checked(resource, format!("{cause} {doubt}"))
+        } else {
+            BAD_ORIGIN.would_fail(resource, cause)
+        }
+    }
+
     /// Also true if an invented header or an unknown policy might forward it.
     fn may_forward_host(&self) -> bool {
         let has_host = |values: &RequestValues| {
@@ -131,7 +149,7 @@ impl Route<'_, '_> {
                 "The origin {} finds its API by the Host header, but CloudFront forwards the viewer's.",
                 self.origin.id
             );
-            let draft = BAD_ORIGIN.would_fail(self.account.resource(TYPE, &self.distribution.id, ""), cause);
+            let draft = self.finding(self.account.resource(TYPE, &self.distribution.id, ""), cause);
             report
                 .add(draft.symptom("Viewers get 403.").fix("Use the origin request policy AllViewerExceptHostHeader."));
         }
@@ -175,7 +193,7 @@ impl Route<'_, '_> {
         };
         let resource =
             account.resource("AWS::ElasticLoadBalancingV2::LoadBalancer", arn, description.load_balancer_name());
-        let draft = BAD_ORIGIN.would_fail(resource, cause).symptom("CloudFront responds with 502 or 504.");
+        let draft = self.finding(resource, cause).symptom("CloudFront responds with 502 or 504.");
         let user = account.resource(TYPE, &self.distribution.id, "");
         report.add(draft.rests_on(Premise::Port(port.unsigned_abs())).fix(fix).affects(&user));
         Ok(())
@@ -213,18 +231,13 @@ impl Route<'_, '_> {
     }
 
     /// The objects that a bucket will have are unknown, so only a bucket that lets the distribution read none of them is reported.
-    fn examine_bucket(&self, bucket: &Bucket, report: &mut Report) {
+    fn examine_bucket(&self, bucket: &Bucket, report: &mut Report) -> Result<(), Unreadable> {
         let account = self.account;
         let query = &account.query;
-        // A bucket that takes uploads may be meant for nothing else.
-        if self.behavior.methods.iter().any(|method| method == "PUT") {
-            return;
-        }
         let reader = match &bucket.reader {
-            BucketReader::Service => Outsider::Distribution(&self.distribution.arn),
+            BucketReader::Service | BucketReader::Unknown => Outsider::Distribution(&self.distribution.arn),
             BucketReader::Identity { id, canonical_user } => Outsider::Identity { id, canonical_user },
-            // Each object may have a public ACL, and an unknown control may sign.
-            BucketReader::Anybody | BucketReader::Unknown => return,
+            BucketReader::Anybody => Outsider::Anybody,
         };
         let read = OutsideRead { reader, referer: None, user_agent: None };
         let arn = format!("arn:aws:s3:::{}", bucket.name);
@@ -232,21 +245,37 @@ impl Route<'_, '_> {
         let is_own = (account.is_declared(&arn) || account.is_declared(&bucket.name) || !account.is_offline())
             && is_known(&arn)
             && is_known(&bucket.name);
-        let policy: Value = account.read("s3:GetBucketPolicy", &json!({ "Bucket": bucket.name })).unwrap_or_default();
-        if !is_own
-            || policy["Policy"].as_str().is_some_and(is_placeholder)
-            || region_of(query, &bucket.name).as_ref() != Some(&query.scope.region)
-            || read.may_get_any(query, &bucket.name)
-        {
-            return;
+        if !is_own || region_of(query, &bucket.name).as_ref() != Some(&query.scope.region) {
+            return Ok(());
         }
+        let is_invented = match account.read("s3:GetBucketPolicy", &json!({ "Bucket": bucket.name })) {
+            Ok(BucketPolicy { policy }) => is_placeholder(&policy),
+            Err(Unreadable::Refused(_, error)) if error.name.as_str() == "NoSuchBucketPolicy" => false,
+            Err(error) => return Err(error),
+        };
+        let may = |action| read.may_use_any(query, &bucket.name, action);
+        if is_invented || may("s3:GetObject") {
+            return Ok(());
+        }
+        let takes_uploads = self.behavior.methods.iter().any(|method| method == "PUT") && may("s3:PutObject");
+        let doubt = match bucket.reader {
+            _ if takes_uploads => Some("The bucket may be meant only for uploads."),
+            BucketReader::Anybody => {
+                Some("Its requests aren't signed, so a condition, an object's ACL or a redirect may decide.")
+            }
+            BucketReader::Unknown => Some("Its origin access control or identity is unknown."),
+            BucketReader::Service | BucketReader::Identity { .. } => None,
+        };
+        let resource = account.resource("AWS::S3::Bucket", &arn, &bucket.name);
         let cause =
             format!("No statement of the bucket's policy lets the distribution {} read objects.", self.distribution.id);
-        let draft = BAD_ORIGIN
-            .would_fail(account.resource("AWS::S3::Bucket", &arn, &bucket.name), cause)
-            .symptom("Viewers get 403.");
+        let draft = match doubt {
+            Some(doubt) => BAD_ORIGIN.not_checked(resource, format!("{cause} {doubt}")),
+            None => self.finding(resource, cause).symptom("Viewers get 403."),
+        };
         let fix = "Allow s3:GetObject in the bucket's policy for the distribution's origin access control or identity.";
         report.add(draft.fix(fix).affects(&account.resource(TYPE, &self.distribution.id, "")));
+        Ok(())
     }
 }
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use drydock_cloudfront::compile;
+use drydock_cloudfront::origins::Finder;
 use drydock_elb::issuing;
 use drydock_elb::routing::{refusing_rule, rule_for_older_edges};
 use drydock_kit::frontends::{self, ENGINE_PORT, Frontend, FrontendKind, SEARCH_WORKLOADS};
@@ -36,10 +37,11 @@ pub(super) struct Frontends(BTreeMap<String, (LoadBalancer, Option<TargetGroup>)
 
 impl Frontends {
     fn of(state: &State, mode: Mode) -> Self {
+        let finder = Finder::new(state);
         let served = frontends::all(state).map(|(scope, frontend)| {
             let served = match frontend.kind() {
                 FrontendKind::SearchDomain => of_domain(state, scope, &frontend, mode),
-                _ => (of_distribution(state, scope, &frontend, mode), None),
+                _ => (of_distribution(&finder, scope, &frontend, mode), None),
             };
             (frontend.arn, served)
         });
@@ -89,8 +91,9 @@ fn group_arn(domain_arn: &str) -> String {
     format!("{domain_arn}/engine")
 }
 
-fn of_distribution(state: &State, scope: &Scope, frontend: &Frontend, mode: Mode) -> LoadBalancer {
-    let mut distribution = match compile::distribution(state, scope, frontend) {
+fn of_distribution(finder: &Finder<'_>, scope: &Scope, frontend: &Frontend, mode: Mode) -> LoadBalancer {
+    let state = finder.state();
+    let mut distribution = match compile::distribution(finder, scope, frontend) {
         Ok(distribution) => distribution,
         Err(problem) => {
             let rules = vec![refusing_rule(503, &format!("The distribution can't be served: {problem}."))];
@@ -98,6 +101,7 @@ fn of_distribution(state: &State, scope: &Scope, frontend: &Frontend, mode: Mode
         }
     };
     distribution.skips_unsupported = mode == Mode::Development;
+    distribution.has_only_http = issuing::authority(state).is_none();
     let origins = distribution.behaviors.iter().flat_map(|behavior| &behavior.origins);
     let idle_s = origins.map(|origin| origin.read_timeout_s).max().unwrap_or(0).saturating_add(VIEWER_PATIENCE_S);
     let listener =

@@ -11,7 +11,7 @@ use crate::configuration::{
     Behavior, CachePolicy, Choice, Config, Distribution, ErrorResponse, ForwardedValues, Lifetimes, Origin,
     PolicyNames, PolicyValues, ViewerProtocol, field_of,
 };
-use crate::origins::{self, Balancer, Bucket, Destination};
+use crate::origins::{Balancer, Bucket, Destination, Finder};
 use crate::table::TABLE;
 use crate::{frontends, policies, response_headers};
 
@@ -25,11 +25,11 @@ const GENERATED: &str = "cloudfront-";
 ///
 /// # Errors
 /// A clause that says why the distribution can't be served.
-pub fn distribution(state: &State, scope: &Scope, frontend: &Frontend) -> Result<edge::Distribution, String> {
+pub fn distribution(finder: &Finder<'_>, scope: &Scope, frontend: &Frontend) -> Result<edge::Distribution, String> {
+    let state = finder.state();
     let config = config_of(state, scope, frontend)?;
     let records = Records::new(&TABLE, state, scope);
-    // Finding an origin reads all load balancers, and many behaviours share one origin.
-    let origins: Vec<edge::Origin> = config.origins.items.iter().map(|one| origin(state, scope, one)).collect();
+    let origins: Vec<edge::Origin> = config.origins.items.iter().map(|one| origin(finder, scope, one)).collect();
     let with_origins = |one: &Behavior| {
         let compiled = |wanted: &Origin| origins.iter().find(|origin| origin.id == wanted.id).cloned();
         let statuses = config.group_of(one).into_iter().flat_map(|group| &group.failover_criteria.status_codes.items);
@@ -49,6 +49,7 @@ pub fn distribution(state: &State, scope: &Scope, frontend: &Frontend) -> Result
         error_pages: config.custom_error_responses.items.iter().filter_map(error_page).collect(),
         invalidations: frontend.invalidations.clone(),
         skips_unsupported: false,
+        has_only_http: false,
     })
 }
 
@@ -57,7 +58,7 @@ pub fn distribution(state: &State, scope: &Scope, frontend: &Frontend) -> Result
 pub fn bucket(state: &State, scope: &Scope, frontend: &Frontend, origin_id: &str) -> Option<Bucket> {
     let config = config_of(state, scope, frontend).ok()?;
     let origin = config.origins.items.iter().find(|origin| origin.id == origin_id)?;
-    match origins::destination(state, scope, origin) {
+    match Finder::new(state).destination(scope, origin) {
         Destination::Bucket(bucket) => Some(bucket),
         _ => None,
     }
@@ -210,8 +211,9 @@ fn generated(headers: &PolicyNames) -> Vec<String> {
     names
 }
 
-fn origin(state: &State, scope: &Scope, origin: &Origin) -> edge::Origin {
-    let target = match origins::destination(state, scope, origin) {
+fn origin(finder: &Finder<'_>, scope: &Scope, origin: &Origin) -> edge::Origin {
+    let state = finder.state();
+    let target = match finder.destination(scope, origin) {
         Destination::Balancer(balancer) => Some(Target::Server(OriginServer {
             for_http_viewers: listener_for(state, &balancer, false),
             for_https_viewers: listener_for(state, &balancer, true),

@@ -1,7 +1,10 @@
 //! Finds what an origin's domain name leads to in the cluster. Edges and `drydock check` follow the same route. Changes nothing.
 
+use std::cell::OnceCell;
+use std::collections::BTreeMap;
+
 use drydock_kit::table::template::{at, items, text};
-use drydock_kit::table::{Members, Record, Records};
+use drydock_kit::table::{Members, Records};
 use drydock_kit::{Registry, Scope, State};
 use drydock_model::published::dns_name;
 use drydock_proto::edge::Gateway;
@@ -100,38 +103,86 @@ impl Balancer {
     }
 }
 
-/// `scope` is that of the origin's distribution.
-#[must_use]
-pub fn destination(state: &State, scope: &Scope, origin: &Origin) -> Destination {
-    let records = Records::new(&TABLE, state, scope);
-    let mut name = normalized(&origin.domain_name);
-    if let Some(vpc_origin) = &origin.vpc_origin_config {
-        let endpoint =
-            field_of::<Connection>(&records, VPC_ORIGIN.name, &vpc_origin.vpc_origin_id, "VpcOriginEndpointConfig");
-        let found = endpoint.and_then(|connection| {
-            let (scope, description) = find_balancer(state, |one| one.load_balancer_arn() == connection.arn)?;
-            let has_own_name = is_name_of(&description, &name);
-            Some(Balancer { scope, description, connection, is_vpc_origin: true, has_own_name })
-        });
-        return found.map_or(Destination::Outside, |balancer| Destination::Balancer(Box::new(balancer)));
+/// Follows origins in one version of the state. It reads the load balancers, the APIs and the records at most once, however many origins
+/// it follows.
+#[derive(Debug)]
+pub struct Finder<'s> {
+    state: &'s State,
+    /// By ARN and by each DNS name.
+    balancers: OnceCell<BTreeMap<String, (Scope, LoadBalancer)>>,
+    /// Their ARNs, by id and by address with port.
+    gateways: OnceCell<BTreeMap<String, String>>,
+    records: OnceCell<RecordTargets>,
+}
+
+/// Each name in a public hosted zone, with the target of its alias or CNAME record if it has one.
+type RecordTargets = BTreeMap<String, Option<String>>;
+
+impl<'s> Finder<'s> {
+    /// Reads nothing yet.
+    #[must_use]
+    pub const fn new(state: &'s State) -> Self {
+        Self { state, balancers: OnceCell::new(), gateways: OnceCell::new(), records: OnceCell::new() }
     }
-    if let Some((name, is_website)) = bucket_in(&name) {
-        let reader = if is_website { BucketReader::Anybody } else { reader_of(&records, origin) };
-        return Destination::Bucket(Bucket { name: name.to_owned(), is_website, reader });
+
+    /// The state that it reads.
+    #[must_use]
+    pub const fn state(&self) -> &'s State {
+        self.state
     }
-    for hop in 0..HOPS_MAX {
-        if let Some((scope, description)) = find_balancer(state, |one| is_name_of(one, &name)) {
-            let connection = origin.custom_origin_config.clone().unwrap_or_default();
-            let balancer = Balancer { scope, description, connection, is_vpc_origin: false, has_own_name: hop == 0 };
-            return Destination::Balancer(Box::new(balancer));
+
+    /// `scope` is that of the origin's distribution.
+    #[must_use]
+    pub fn destination(&self, scope: &Scope, origin: &Origin) -> Destination {
+        let records = Records::new(&TABLE, self.state, scope);
+        let mut name = normalized(&origin.domain_name);
+        if let Some(vpc_origin) = &origin.vpc_origin_config {
+            let endpoint =
+                field_of::<Connection>(&records, VPC_ORIGIN.name, &vpc_origin.vpc_origin_id, "VpcOriginEndpointConfig");
+            let found = endpoint.and_then(|connection| {
+                let (scope, description) = self.balancer(&connection.arn)?.clone();
+                let has_own_name = self.balancer(&name).is_some_and(|(_, named)| *named == description);
+                Some(Balancer { scope, description, connection, is_vpc_origin: true, has_own_name })
+            });
+            return found.map_or(Destination::Outside, |balancer| Destination::Balancer(Box::new(balancer)));
         }
-        if let Some(gateway) = find_gateway(state, &name) {
-            return Destination::Gateway(gateway.arn);
+        if let Some((name, is_website)) = bucket_in(&name) {
+            let reader = if is_website { BucketReader::Anybody } else { reader_of(&records, origin) };
+            return Destination::Bucket(Bucket { name: name.to_owned(), is_website, reader });
         }
-        let Some(next) = target_of_record(state, &name) else { break };
-        name = next;
+        for hop in 0..HOPS_MAX {
+            if let Some((scope, description)) = self.balancer(&name).cloned() {
+                let connection = origin.custom_origin_config.clone().unwrap_or_default();
+                let balancer =
+                    Balancer { scope, description, connection, is_vpc_origin: false, has_own_name: hop == 0 };
+                return Destination::Balancer(Box::new(balancer));
+            }
+            if let Some(arn) = self.gateway(&name) {
+                return Destination::Gateway(arn.clone());
+            }
+            let Some(next) = self.target_of_record(&name) else { break };
+            name = next;
+        }
+        Destination::Outside
     }
-    Destination::Outside
+
+    fn balancer(&self, name_or_arn: &str) -> Option<&(Scope, LoadBalancer)> {
+        self.balancers.get_or_init(|| read_balancers(self.state)).get(name_or_arn.trim_start_matches("dualstack."))
+    }
+
+    /// Stacks build an API's host from its id, or cut it out of its URL, which here has an address and a port and starts with `http:`.
+    fn gateway(&self, name: &str) -> Option<&String> {
+        let name = name.trim_start_matches("http://").trim_end_matches('/');
+        let id = [".execute-api.", ".lambda-url."].iter().find_map(|domain| Some(name.split_once(domain)?.0));
+        let key = id.or_else(|| name.contains(':').then_some(name))?;
+        self.gateways.get_or_init(|| read_gateways(self.state)).get(key)
+    }
+
+    fn target_of_record(&self, name: &str) -> Option<String> {
+        let targets = self.records.get_or_init(|| read_records(self.state));
+        // A wildcard covers only the names that have no record of any type.
+        targets.get(name).or_else(|| targets.get(&format!("*.{}", name.split_once('.')?.1)))?.clone()
+    }
 }
 
 /// Route 53 stores `*` by its number.
@@ -166,47 +217,52 @@ fn reader_of(records: &Records<'_>, origin: &Origin) -> BucketReader {
     }
 }
 
-fn is_name_of(balancer: &LoadBalancer, name: &str) -> bool {
-    let name = name.trim_start_matches("dualstack.");
-    balancer.dns_name() == name || dns_name(balancer.load_balancer_arn()).as_deref() == Some(name)
-}
-
-fn find_balancer(state: &State, is_wanted: impl Fn(&LoadBalancer) -> bool) -> Option<(Scope, LoadBalancer)> {
-    state.scopes().find_map(|scope| {
-        let found = state.documents::<LoadBalancer>(scope, "").into_iter().find(&is_wanted)?;
-        Some(((**scope).clone(), found))
-    })
-}
-
-/// Stacks build an API's host from its id, or cut it out of its URL, which here has an address and a port and starts with `http:`.
-fn find_gateway(state: &State, name: &str) -> Option<Gateway> {
-    let name = name.trim_start_matches("http://").trim_end_matches('/');
-    let id = [".execute-api.", ".lambda-url."].iter().find_map(|domain| Some(name.split_once(domain)?.0));
-    if id.is_none() && !name.contains(':') {
-        return None;
+fn read_balancers(state: &State) -> BTreeMap<String, (Scope, LoadBalancer)> {
+    let mut balancers = BTreeMap::new();
+    for scope in state.scopes() {
+        for balancer in state.documents::<LoadBalancer>(scope, "") {
+            let arn = balancer.load_balancer_arn();
+            for name in [arn.to_owned(), balancer.dns_name().to_owned()].into_iter().chain(dns_name(arn)) {
+                balancers.entry(name).or_insert_with(|| ((**scope).clone(), balancer.clone()));
+            }
+        }
     }
-    let mut gateways = state.scopes().flat_map(|scope| state.documents::<Gateway>(scope, ""));
-    gateways.find(|gateway| id == Some(&gateway.id) || name == format!("{}:{}", gateway.address, gateway.port))
+    balancers
 }
 
-/// The target of the alias or CNAME record that has a name, in any public hosted zone. CloudFront sees no private one.
-fn target_of_record(state: &State, name: &str) -> Option<String> {
-    let table = Registry::of(state).table("route53")?;
+fn read_gateways(state: &State) -> BTreeMap<String, String> {
+    let gateways = state.scopes().flat_map(|scope| state.documents::<Gateway>(scope, ""));
+    gateways
+        .flat_map(|gateway| {
+            let authority = format!("{}:{}", gateway.address, gateway.port);
+            [(authority, gateway.arn.clone()), (gateway.id, gateway.arn)]
+        })
+        .collect()
+}
+
+/// CloudFront sees no private hosted zone.
+fn read_records(state: &State) -> RecordTargets {
+    let mut targets = RecordTargets::new();
+    let Some(table) = Registry::of(state).table("route53") else { return targets };
     let all = |kind| state.scopes().flat_map(move |scope| Records::new(table, state, scope).all(table.kind(kind)));
     let private_zones: Vec<String> = all("hosted zone")
         .filter(|zone| at(&zone.members, "Config.PrivateZone").is_some_and(|is_private| is_private == true))
         .filter_map(|zone| Some(text(&zone.members, "Id").rsplit('/').next()?.to_owned()))
         .collect();
-    let is_public = |set: &Record| !private_zones.iter().any(|zone| text(&set.members, "HostedZoneId").ends_with(zone));
-    let sets: Vec<Members> = all("record set").filter(is_public).map(|record| record.members).collect();
-    let target = |set: &Members| match (text(set, "AliasTarget.DNSName"), text(set, "Type")) {
+    let is_public = |set: &Members| !private_zones.iter().any(|zone| text(set, "HostedZoneId").ends_with(zone));
+    for set in all("record set").map(|record| record.members).filter(is_public) {
+        let target = targets.entry(normalized(text(&set, "Name"))).or_default();
+        if target.is_none() {
+            *target = target_of(&set);
+        }
+    }
+    targets
+}
+
+fn target_of(set: &Members) -> Option<String> {
+    match (text(set, "AliasTarget.DNSName"), text(set, "Type")) {
         ("", "CNAME") => Some(normalized(text(items(set, "ResourceRecords").next()?, "Value"))),
         ("", _) => None,
         (alias, _) => Some(normalized(alias)),
-    };
-    // A wildcard covers only the names that have no record of any type.
-    let has_name = |set: &Members, name: &str| normalized(text(set, "Name")) == name;
-    let is_named = sets.iter().any(|set| has_name(set, name));
-    let owner = if is_named { name.to_owned() } else { format!("*.{}", name.split_once('.')?.1) };
-    sets.iter().filter(|set| has_name(set, &owner)).find_map(target)
+    }
 }

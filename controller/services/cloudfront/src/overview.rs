@@ -14,6 +14,7 @@ use drydock_state::query::catalog::{Entry, Reference};
 use drydock_state::query::component::{Category, Component, Condition};
 use serde_json::json;
 
+use crate::origins::Finder;
 use crate::table::{DISTRIBUTION, TABLE};
 use crate::{compile, frontends};
 
@@ -22,7 +23,7 @@ pub(crate) const DESCRIBED: &[Described] =
 
 fn compiled(records: &Records<'_>, row: &Members) -> Result<Distribution, String> {
     let frontend = frontends::of_row(records.state, records.scope, row).ok_or(WAITS)?;
-    compile::distribution(records.state, records.scope, &frontend)
+    compile::distribution(&Finder::new(records.state), records.scope, &frontend)
 }
 
 fn origins(distribution: &Distribution) -> impl Iterator<Item = &Origin> {

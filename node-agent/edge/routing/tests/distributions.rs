@@ -141,6 +141,9 @@ fn a_request_that_the_distribution_does_not_take_gets_its_own_response() {
     assert_eq!(status(&with(ViewerProtocol::RedirectToHttps), "GET /", &[]), 301);
     assert_eq!(status(&with(ViewerProtocol::RedirectToHttps), "POST /", &[]), 307);
     assert_eq!(status(&with(ViewerProtocol::HttpsOnly), "GET /", &[RELAYED]), 0);
+    let without_authority = edge::Distribution { has_only_http: true, ..with(ViewerProtocol::RedirectToHttps) };
+    assert_eq!(status(&without_authority, "GET /", &["x-drydock-plain: without TLS"]), 0);
+    assert_eq!(status(&without_authority, "GET /", &[]), 301);
 }
 
 #[test]
@@ -173,6 +176,7 @@ fn the_origin_gets_only_what_the_policies_select() {
         "authorization: Basic a",
         "x-own: 1",
         "range: bytes=1-",
+        "origin: https://other.test",
     ];
     assert_eq!(forwarded(behavior(), "GET /a?b=1&c=2", &request), ["/a", "host: origin.test", "range: bytes=1-"]);
     let selecting = CacheBehavior {

@@ -5,7 +5,7 @@ use drydock_kit::Query;
 use drydock_kit::resources::text;
 use drydock_kit::table::rows::items;
 use drydock_kit::table::{Members, Records};
-use drydock_policy::{Context, Decision, Effect, Policy, Principal, Request};
+use drydock_policy::{Context, Decision, Document, Effect, Policy, Principal, Request, Statement};
 use serde_json::Value;
 
 use super::buckets::arn_of;
@@ -57,17 +57,20 @@ impl OutsideRead<'_> {
         self.is_allowed(query, request, action, &path, || self.has_grant(query, fields))
     }
 
-    /// Whether the bucket's policy might let the reader get some object. Each of its resources stands for the keys that it covers.
+    /// Whether the bucket's policy might allow the reader an action on some object. Each of its resources stands for the keys that it
+    /// covers.
     #[must_use]
-    pub fn may_get_any(&self, query: &Query<'_>, bucket: &str) -> bool {
+    pub fn may_use_any(&self, query: &Query<'_>, bucket: &str, action: &str) -> bool {
         let request = serde_json::json!({ "Bucket": bucket });
         let Some(found) = bucket_in(query, &request) else { return false };
         let written = stored(query, &found.name, &POLICY);
+        let Ok(policy) = Document::parse(&text(&written["Policy"])) else { return false };
         let prefix = format!(":::{bucket}/");
-        let policy = text(&written["Policy"]);
-        let keys = policy.split('"').filter_map(|resource| Some(resource.split_once(&prefix)?.1));
-        keys.chain(["index.html"])
-            .any(|key| self.is_allowed(query, &request, "s3:GetObject", &format!("/{key}"), || false))
+        let resources = policy.statements().into_iter().flatten().flat_map(Statement::resources);
+        let keys = resources.filter_map(|resource| Some(resource.split_once(&prefix)?.1));
+        // A statement may name no key of this bucket. Only a `NotResource` that excepts all keys excepts the key `*`.
+        let mut keys = keys.chain(["index.html", "*"]);
+        keys.any(|key| self.is_allowed(query, &request, action, &format!("/{key}"), || false))
     }
 
     /// Whether the reader may list the request's bucket. If not, S3 doesn't tell it that a key is missing.

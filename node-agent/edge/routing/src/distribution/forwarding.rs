@@ -2,13 +2,13 @@
 
 use drydock_policy::wildcard;
 use drydock_proto::edge::{NameSelection, Origin, RequestValues};
+use drydock_proto::metadata::PLAIN_HEADER;
 use http::header::{ACCEPT_ENCODING, CONNECTION, COOKIE, HOST, ORIGIN, RANGE, REFERER, UPGRADE, USER_AGENT, VIA};
 use http::uri::PathAndQuery;
 use http::{HeaderMap, HeaderName, HeaderValue, Method};
 use percent_encoding::{AsciiSet, CONTROLS, percent_encode};
 
 use super::responses::{REQUEST_ID, VIA_VALUE};
-use super::viewer::PLAIN_HEADER;
 use super::{LocalName, Visit};
 use crate::headers::{self, FORWARDED_FOR};
 use crate::request::split_once;

@@ -5,6 +5,7 @@ use std::borrow::Cow;
 use std::net::IpAddr;
 
 use drydock_proto::edge::Distribution;
+use drydock_proto::metadata::PLAIN_HEADER;
 use http::HeaderValue;
 use http::header::HOST;
 
@@ -13,8 +14,6 @@ use crate::request::split_port;
 
 const LOCAL_DOMAIN: &str = ".cloudfront.localhost";
 const AWS_DOMAIN: &str = ".cloudfront.net";
-/// The AWS port has taken the request without TLS, and relayed it with TLS. The viewer counts as one with HTTPS, so it needs no root certificate.
-pub(super) const PLAIN_HEADER: &str = "x-drydock-plain";
 
 /// Tells a load balancer behind a distribution how the viewer reaches the name in the Host header.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -51,7 +50,7 @@ impl<'a> Viewer<'a> {
             None => request.headers.get(HOST).map_or(Ok(""), HeaderValue::to_str).ok()?,
         };
         let host = std::str::from_utf8(split_port(authority.as_bytes()).0).ok()?;
-        let is_relayed = has_tls && request.headers.contains_key(PLAIN_HEADER);
+        let is_relayed = (has_tls || row.has_only_http) && request.headers.contains_key(PLAIN_HEADER);
         let own_name = Cow::Borrowed(row.dns_name.as_str());
         let (name, is_local) = if host.parse::<IpAddr>().is_ok() || host == row.dns_name {
             (own_name, host != row.dns_name)
@@ -65,7 +64,13 @@ impl<'a> Viewer<'a> {
                 None => return None,
             }
         };
-        Some(Self { name, authority, uses_https: has_tls, is_encrypted: has_tls && !is_relayed, is_local })
+        Some(Self {
+            name,
+            authority,
+            uses_https: has_tls || is_relayed,
+            is_encrypted: has_tls && !is_relayed,
+            is_local,
+        })
     }
 
     fn scheme(&self) -> &'static str {
