@@ -42,9 +42,15 @@ fn a_domain_that_aws_would_refuse_is_not_created() {
 
 #[test]
 fn only_a_policy_that_lets_everybody_do_everything_is_no_access_control() {
-    for (action, path, expected) in
-        [("es:ESHttp*", "/*", false), ("es:ESHttpGet", "/*", true), ("es:*", "/public/*", true)]
-    {
+    for (action, path, expected) in [
+        ("es:ESHttp*", "/*", false),
+        ("ES:*", "*", false),
+        ("es:ESHttpP*", "/*", true),
+        ("es:ESHttpGet", "/*", true),
+        ("es:*", "/public/*", true),
+        ("es:*", "/?", true),
+        ("es:ESHttp?", "/*", true),
+    ] {
         let mut site = Site::new(Engines::Auto);
         let resource = format!("arn:aws:es:eu-west-1:123456789012:domain/books{path}");
         let policy =

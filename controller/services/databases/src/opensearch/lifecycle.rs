@@ -8,6 +8,7 @@ use drydock_kit::table::rows::set;
 use drydock_kit::table::template::{at, join, text, texts};
 use drydock_kit::table::{Answered, Does, Members};
 use drydock_kit::{Apply, AwsError, Leader, Scope, State, refused};
+use drydock_policy::{Document, Statement, wildcard};
 use serde_json::{Value, json};
 
 use super::versions::{self, Version};
@@ -206,24 +207,23 @@ fn settle(apply: &mut Apply<'_>, row: &Members, mut workload: Workload, frontend
 
 /// Whether anything but the network keeps clients out. Without a policy, a domain admits its VPC, and a public one admits nobody.
 fn has_access_control(row: &Members) -> bool {
-    let admits_everybody = |statement: &Value| {
-        let is_everybody = statement["Principal"] == "*" || texts(statement["Principal"].get("AWS")) == ["*"];
-        let has_all_actions =
-            texts(statement.get("Action")).iter().any(|action| ["*", "es:*", "es:ESHttp*"].contains(action));
-        let whole = [format!("domain/{}/*", text(row, DOMAIN.id)), "domain/*".to_owned(), "*".to_owned()];
-        let has_all_indexes = |arn: &&str| whole.iter().any(|path| arn.rsplit(':').next() == Some(path));
-        statement["Effect"] == "Allow"
-            && is_everybody
-            && has_all_actions
-            && texts(statement.get("Resource")).iter().any(has_all_indexes)
-            && statement.get("Condition").is_none()
+    // A pattern that matches one of these two texts covers all that the text stands for. That isn't so for `?`, which would match the star.
+    let (all_requests, all_indexes) = ("es:eshttp*", format!("domain/{}/*", text(row, DOMAIN.id)));
+    let admits_everybody = |statement: &Statement| {
+        let has_all_requests = |action: &String| wildcard::matches_stars(&action.to_ascii_lowercase(), all_requests);
+        let has_all_indexes =
+            |arn: &String| arn.rsplit(':').next().is_some_and(|path| wildcard::matches_stars(path, &all_indexes));
+        statement.is_open_to_everybody()
+            && statement.actions().iter().any(has_all_requests)
+            && statement.resources().iter().any(has_all_indexes)
     };
-    let is_open = match serde_json::from_str::<Value>(text(row, "AccessPolicies")) {
-        Ok(policy) => match &policy["Statement"] {
-            Value::Array(statements) => !statements.is_empty() && statements.iter().all(admits_everybody),
-            statement => admits_everybody(statement),
-        },
-        Err(_) => text(row, "AccessPolicies").is_empty() && row.contains_key("VPCOptions"),
+    let is_open = match text(row, "AccessPolicies") {
+        "" => row.contains_key("VPCOptions"),
+        policy => Document::parse(policy).is_ok_and(|policy| {
+            policy
+                .statements()
+                .is_ok_and(|statements| !statements.is_empty() && statements.iter().all(admits_everybody))
+        }),
     };
     !is_open || at(row, "AdvancedSecurityOptions.Enabled") == Some(&Value::Bool(true))
 }
