@@ -1,6 +1,7 @@
 """Uses a distribution in front of a bucket and of a load balancer that signs users in, and sends mail."""
 
 import base64
+import copy
 import http.client
 import json
 import os
@@ -9,6 +10,7 @@ import threading
 import time
 import urllib.parse
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from typing import ClassVar
 
 import boto3
 
@@ -20,7 +22,12 @@ cloudfront, elb, s3 = (boto3.client(name) for name in ["cloudfront", "elbv2", "s
 
 
 class Server(BaseHTTPRequestHandler):
-    """Plays the identity provider and the target. The code `brief` gets an access token that has expired at once."""
+    """Plays the identity provider and the target. The code `brief` gets an access token that has expired at once.
+
+    A refresh token works only once.
+    """
+
+    refresh_tokens: ClassVar[set[str]] = set()
 
     def reply(self, status, document):
         self.send_response(status)
@@ -31,12 +38,14 @@ class Server(BaseHTTPRequestHandler):
     def do_POST(self):
         form = dict(urllib.parse.parse_qsl(self.rfile.read(int(self.headers["Content-Length"])).decode()))
         is_client = form.get("client_secret") == "hunter2" or self.headers["Authorization"] == "Basic c2hvcDpodW50ZXIy"
-        grant = form.get("code") or form["refresh_token"]
+        grant = form.get("code") or ("renewed" if form["refresh_token"] in self.refresh_tokens else "wrong")
+        self.refresh_tokens.discard(form.get("refresh_token"))
         if not is_client or grant == "wrong":
             return self.reply(400, {"error": "invalid_grant"})
         claims = {"iss": ISSUER, "aud": "shop", "sub": "ann", "exp": int(time.time()) + 60}
         id_token = f"e30.{base64.urlsafe_b64encode(json.dumps(claims).encode()).decode().rstrip('=')}.c2ln"
-        tokens = {"access_token": grant, "token_type": "Bearer", "id_token": id_token, "refresh_token": "renewed"}
+        tokens = {"access_token": grant, "token_type": "Bearer", "id_token": id_token, "refresh_token": secrets.token_hex()}
+        self.refresh_tokens.add(tokens["refresh_token"])
         return self.reply(200, tokens | {"expires_in": 0 if grant == "brief" else 3600})
 
     def do_GET(self):
@@ -153,8 +162,9 @@ def a_user_signs_in(distribution):
     browser = Browser(distribution)
     assert browser.sign_in("wrong").status == 561
     assert browser.sign_in("brief").headers["Location"] == f"http://{browser.host}/api/a?b"
-    before = dict(browser.cookies)
+    before, other_tab = dict(browser.cookies), copy.deepcopy(browser)
     seen = json.loads(browser.get("/api/a", **{"X-Amzn-Oidc-Identity": "admin"}).body)
+    assert other_tab.get("/api/b").status == 200
     assert (seen["x-amzn-oidc-identity"], seen["x-amzn-oidc-accesstoken"], seen["host"]) == ("ann", "renewed", distribution["DomainName"])
     header, claims = (json.loads(base64.urlsafe_b64decode(part)) for part in seen["x-amzn-oidc-data"].split(".")[:2])
     assert (header["alg"], header["client"], claims["name"]) == ("ES256", "shop", "Ann") and browser.cookies != before
@@ -190,10 +200,11 @@ def the_html_of_mail_is_inert(browser):
     assert policy.startswith("sandbox") and "default-src 'none'" in policy and "script" not in policy
 
 
-s3.create_bucket(Bucket="page")
-api = create_load_balancer()
-distribution = create_distribution("site", api, ALL_VIEWER)
-objects_are_private_and_cached_until_they_are_invalidated(distribution)
-a_user_signs_in(distribution)
-a_policy_without_cookies_breaks_the_sign_in(api)
-the_html_of_mail_is_inert(Browser(distribution))
+if __name__ == "__main__":
+    s3.create_bucket(Bucket="page")
+    api = create_load_balancer()
+    distribution = create_distribution("site", api, ALL_VIEWER)
+    objects_are_private_and_cached_until_they_are_invalidated(distribution)
+    a_user_signs_in(distribution)
+    a_policy_without_cookies_breaks_the_sign_in(api)
+    the_html_of_mail_is_inert(Browser(distribution))

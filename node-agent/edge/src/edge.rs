@@ -12,6 +12,7 @@ use crate::access_log::AccessLog;
 use crate::config::Config;
 use crate::http::authorizers::Authorizers;
 use crate::http::invoker::Invoker;
+use crate::http::refreshes::Refreshes;
 use crate::keep_alive::Closures;
 use crate::link::Link;
 use crate::spans::Recorder;
@@ -39,6 +40,7 @@ pub(crate) struct Edge {
     /// Bytes of the responses that are being copied for the cache.
     pub(crate) copied_bytes: Arc<AtomicUsize>,
     pub(crate) authorizers: Authorizers,
+    pub(crate) refreshes: Refreshes,
     pub(crate) spans: Recorder,
     pub(crate) closures: Closures,
     /// Of clients.
@@ -65,6 +67,7 @@ impl Edge {
             cache: Mutex::default(),
             copied_bytes: Arc::default(),
             authorizers: Authorizers::default(),
+            refreshes: Refreshes::default(),
             spans: Recorder::default(),
             closures: Closures::default(),
             connections: AtomicUsize::new(0),

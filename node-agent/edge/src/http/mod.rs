@@ -12,6 +12,7 @@ pub(crate) mod heads;
 pub(crate) mod invoker;
 pub(crate) mod raw_path;
 pub(crate) mod record;
+pub(crate) mod refreshes;
 mod sign_in;
 pub(crate) mod upgrade;
 

@@ -54,17 +54,24 @@ fn site(client: &Client, request: &Request<RequestBody>) -> Result<Site, Stop> {
     Site::of(&seen(client, request), request.extensions().get::<LocalName>()).ok_or(Stop::Refused(400))
 }
 
-async fn open_session(client: &Client, request: OpenSessionRequest) -> Result<UserSession, Stop> {
-    let mut controller = client.edge.controller.load_full().ok_or(Stop::Refused(500))?.client();
-    let rule = request.rule_arn.clone();
-    controller.open_session(request).await.map(tonic::Response::into_inner).map_err(|status| {
-        tracing::warn!(rule, why = status.message(), "a user can't sign in");
-        Stop::Refused(match status.code() {
-            Code::Unauthenticated => PROVIDER_REFUSED,
-            Code::PermissionDenied => 401,
-            _ => 500,
+/// The error is the status of the refusal. The future borrows nothing, so it can outlive its request.
+fn open_session(
+    client: &Client,
+    request: OpenSessionRequest,
+) -> impl Future<Output = Result<UserSession, u16>> + use<> {
+    let controller = client.edge.controller.load_full();
+    async move {
+        let mut controller = controller.ok_or(500_u16)?.client();
+        let rule = request.rule_arn.clone();
+        controller.open_session(request).await.map(tonic::Response::into_inner).map_err(|status| {
+            tracing::warn!(rule, why = status.message(), "a user can't sign in");
+            match status.code() {
+                Code::Unauthenticated => PROVIDER_REFUSED,
+                Code::PermissionDenied => 401,
+                _ => 500,
+            }
         })
-    })
+    }
 }
 
 /// Responds to a user who returns from the provider or from the local page.
@@ -76,7 +83,7 @@ pub(super) async fn complete(client: &Client, listener: &Listener<Link>, request
             Callback::Refused => Err(Stop::Refused(401)),
             Callback::Page(page) => Ok(Some(page)),
             Callback::Grant { gate, request, target } => {
-                let session = open_session(client, request).await?;
+                let session = open_session(client, request).await.map_err(Stop::Refused)?;
                 Ok(gate.cookies(&session, &site, &entropy()?).and_then(|cookies| site.welcome(&target, cookies)))
             }
         }
@@ -107,16 +114,17 @@ pub(super) async fn admit(
                 )));
             }
             Admission::Refresh(earlier) => {
-                let grant = Some(Grant::RefreshToken(earlier.refresh_token));
-                match open_session(client, OpenSessionRequest { rule_arn: gate.rule_arn.clone(), grant }).await {
+                let grant = Some(Grant::RefreshToken(earlier.refresh_token.clone()));
+                let own = open_session(client, OpenSessionRequest { rule_arn: gate.rule_arn.clone(), grant });
+                match client.edge.refreshes.join(&earlier, own).await {
                     Ok(session) => {
                         let session = UserSession { signed_in_at: earlier.signed_in_at, ..session };
                         cookies =
                             gate.cookies(&session, &site(client, request)?, &entropy()?).ok_or(Stop::Refused(500))?;
                         Admission::Pass(Some(session))
                     }
-                    Err(Stop::Refused(PROVIDER_REFUSED)) => gate.after_expiry(),
-                    Err(stop) => return Err(stop),
+                    Err(PROVIDER_REFUSED) => gate.after_expiry(),
+                    Err(status) => return Err(Stop::Refused(status)),
                 }
             }
         };
