@@ -45,3 +45,31 @@ pub(crate) fn shortened(type_name: &str, private: &[u8]) -> Option<Bytes> {
     fields.insert(TIMEOUTS.to_owned(), timeouts);
     Some(serde_json::Value::Object(fields).to_string().into())
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_timeouts_of_a_search_domain_are_replaced() {
+        let private = json!({ "schema_version": "1", TIMEOUTS: { "create": 3_600_000_000_000_u64 } }).to_string();
+        let timeouts = json!({ "create": 2_000_000_000, "update": 2_000_000_000, "delete": 30_000_000_000_u64 });
+        let expected = json!({ "schema_version": "1", TIMEOUTS: timeouts }).to_string();
+        assert_eq!(shortened("aws_opensearch_domain", private.as_bytes()), Some(expected.into()));
+        assert_eq!(shortened("aws_opensearch_domain", b""), Some(json!({ TIMEOUTS: timeouts }).to_string().into()));
+        assert_eq!(shortened("aws_opensearch_domain", b"not JSON"), None);
+        assert_eq!(shortened("aws_db_instance", private.as_bytes()), None);
+    }
+
+    #[test]
+    fn a_distribution_does_not_wait_for_its_deployment() {
+        let planned = |waits: bool| {
+            Value::Map(vec![("enabled".into(), true.into()), ("wait_for_deployment".into(), waits.into())])
+        };
+        for (type_name, waits) in [("aws_cloudfront_distribution", false), ("aws_cloudfront_function", true)] {
+            let mut resource = planned(true);
+            skip_wait(type_name, &mut resource);
+            assert_eq!(resource, planned(waits), "{type_name}");
+        }
+    }
+}

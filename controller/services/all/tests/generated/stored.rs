@@ -21,30 +21,18 @@ const FROM_STATE: &[(&str, &str)] = &[
     ("AWS::SecretsManager::Secret", "secretsmanager.v1.DescribeSecretResponse"),
 ];
 
+/// The kinds that are read from tables, with the operations and the fields of their responses that have the same shape.
+const FROM_TABLES: &[(&str, &str, &str)] = &[
+    ("AWS::CloudFront::Distribution", "cloudfront:GetDistributionConfig", "DistributionConfig"),
+    ("AWS::OpenSearchService::Domain", "opensearch:DescribeDomain", "DomainStatus"),
+];
+
 /// The paths that no model can confirm, by their kinds, each with the reason.
 const BEYOND_MODELS: &[(&str, &[&str], &str)] = &[
     ("AWS::ApiGateway::RestApi", &["AWS_IAM", "Integration", "gatewayResponses"], DERIVED),
     ("AWS::ApiGatewayV2::Api", &["AWS_IAM", "Integration"], DERIVED),
     ("AWS::CloudFormation::CustomResource", &["", "LogicalResourceId", "PhysicalResourceId"], DERIVED),
-    (
-        "AWS::CloudFront::Distribution",
-        &[
-            "CacheBehaviors.Items.Compress",
-            "CacheBehaviors.Items.FieldLevelEncryptionId",
-            "CacheBehaviors.Items.FunctionAssociations",
-            "CacheBehaviors.Items.LambdaFunctionAssociations",
-            "CacheBehaviors.Items.RealtimeLogConfigArn",
-            "CacheBehaviors.Items.TrustedKeyGroups.Enabled",
-            "CacheBehaviors.Items.TrustedSigners.Enabled",
-            "ContinuousDeploymentPolicyId",
-            "DomainName",
-            "Id",
-            "Logging.Enabled",
-            "Restrictions.GeoRestriction.RestrictionType",
-            "WebACLId",
-        ],
-        DERIVED,
-    ),
+    ("AWS::CloudFront::Distribution", &["DomainName", "Id"], DERIVED),
     (
         "AWS::ECS::AccountSetting",
         &["awsvpcTrunking", "fargateEventWindows", "fargateFIPSMode", "name", "tagResourceAuthorization"],
@@ -54,23 +42,6 @@ const BEYOND_MODELS: &[(&str, &[&str], &str)] = &[
     ("AWS::ElasticLoadBalancingV2::LoadBalancer", &["access_logs", "connection_logs", "health_check_logs"], KEYS),
     ("AWS::Lambda::Function", &["Layers", "OnFailure"], DERIVED),
     ("AWS::Logs::LogGroup", &["indexPolicy", "transformer"], DERIVED),
-    (
-        "AWS::OpenSearchService::Domain",
-        &[
-            "AccessPolicies",
-            "AdvancedOptions",
-            "AdvancedSecurityOptions.Enabled",
-            "ClusterConfig.DedicatedMasterEnabled",
-            "ClusterConfig.InstanceCount",
-            "ClusterConfig.WarmEnabled",
-            "CognitoOptions.Enabled",
-            "DomainEndpointOptions.CustomEndpointEnabled",
-            "DomainName",
-            "EncryptionAtRestOptions.Enabled",
-            "LogPublishingOptions",
-        ],
-        DERIVED,
-    ),
     ("AWS::SNS::Topic", &["ArchivePolicy", "KmsMasterKeyId", "TopicArn"], KEYS),
     ("AWS::SQS::Queue", &["KmsMasterKeyId", "QueueArn"], KEYS),
     ("AWS::SecretsManager::Secret", &["ResourcePolicy"], DERIVED),
@@ -147,14 +118,21 @@ fn assert_excused(found: &BTreeSet<(&str, &str)>, excuses: &[(&str, &[&str], &st
     assert_eq!(excused.difference(found).collect::<Vec<_>>(), [&("", ""); 0], "these need no excuse");
 }
 
+fn description_in_model(kind: &Kind) -> Value {
+    if let Some((_, message)) = FROM_STATE.iter().find(|(name, _)| *name == kind.resource_type) {
+        return shapes::of_message(message);
+    }
+    match FROM_TABLES.iter().find(|(name, ..)| *name == kind.resource_type) {
+        Some((_, operation, field)) => shapes::of_operation(operation).unwrap()[1][field].take(),
+        None => read_from_models(kind).0.pop().unwrap_or(Value::Null),
+    }
+}
+
 #[test]
 fn every_path_of_a_kind_is_in_the_model() {
     let mut unknown = BTreeSet::new();
     for kind in kinds() {
-        let description = match FROM_STATE.iter().find(|(name, _)| *name == kind.resource_type) {
-            Some((_, message)) => shapes::of_message(message),
-            None => read_from_models(kind).0.pop().unwrap_or(Value::Null),
-        };
+        let description = description_in_model(kind);
         let names = [kind.id, kind.name].into_iter().filter(|field| !description[field].is_string());
         let settings = kind.settings.iter().filter(|setting| !setting.is_used_by(&description));
         unknown.extend(names.chain(settings.map(|setting| setting.path)).map(|path| (kind.resource_type, path)));
