@@ -38,6 +38,9 @@ const WAITERS: &str = r#"{"version": 2, "waiters": {
 /// Pages that break a service on purpose to show a rollback, each with that service.
 const BROKEN_ON_PURPOSE: [(&str, &str); 2] = [("docs/guides/tutorial.md", "api"), ("docs/guides/aws.md", "front")];
 
+/// The reference's capacity provider is for a group that no agent joins, and the page says that `drydock check` reports it.
+const PROVIDER_WITHOUT_GROUP: (&str, &str) = ("docs/reference/cli.md", "spare");
+
 /// A snippet's lines that begin like this are skipped. Logs and responses arrive later than a script asks for them, and the
 /// cluster has no Docker engine.
 const SKIPPED_IN_SNIPPETS: [&str; 4] =
@@ -156,7 +159,12 @@ async fn run_page(page: &str) -> Result<()> {
     }
     if shell.up.is_some() {
         false_alarms::ensure_none_except(&mut shell.drydock(), |failure| {
-            failure.is_failing_here && BROKEN_ON_PURPOSE.contains(&(page, failure.resource_name.as_str()))
+            let resource = (page, failure.resource_name.as_str());
+            if failure.is_failing_here {
+                BROKEN_ON_PURPOSE.contains(&resource)
+            } else {
+                resource == PROVIDER_WITHOUT_GROUP && failure.finding["name"] == "refused-on-aws"
+            }
         })
         .with_context(|| page.to_owned())?;
     }

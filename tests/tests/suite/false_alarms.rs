@@ -26,7 +26,7 @@ pub(super) struct Failure {
     pub(super) is_failing_here: bool,
     pub(super) resource_id: String,
     pub(super) resource_name: String,
-    finding: Value,
+    pub(super) finding: Value,
 }
 
 fn failures(drydock: &mut Command, arguments: &[&str]) -> Result<Vec<Failure>> {
