@@ -8,11 +8,12 @@ import json
 import subprocess
 import sys
 import tempfile
+import time
 from pathlib import Path
 
 import boto3
 from idle_dev import own_processes
-from saved_file import await_page
+from saved_file import POLL_SECONDS, WAIT_SECONDS_MAX, await_page
 from traffic import (
     LISTENER_PORT,
     NGINX_PORT,
@@ -47,11 +48,14 @@ def create_distribution(program: str, origin: str) -> str:
     }
     cloudfront = boto3.Session("any", "any", region_name="us-east-1").client("cloudfront", endpoint_url="http://127.0.0.1:4566")
     listener = cloudfront.create_distribution(DistributionConfig=config)["Distribution"]["ARN"] + "/listener/80"
-    while True:
+    deadline = time.monotonic() + WAIT_SECONDS_MAX
+    while time.monotonic() < deadline:
         edges = json.loads(subprocess.check_output([program, "edge", "list", "--output", "json"]))["edges"]
         for place in (place for edge in edges for place in edge["listeners"]):
             if place["listenerArn"] == listener and place.get("address"):
                 return str(place["address"])
+        time.sleep(POLL_SECONDS)
+    raise TimeoutError(listener)
 
 
 def main(program: str, scratch: Path) -> None:
