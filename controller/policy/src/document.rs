@@ -235,6 +235,12 @@ impl Statement {
         self.resources.listed.as_deref().unwrap_or(&[])
     }
 
+    /// The texts in `NotResource`.
+    #[must_use]
+    pub fn excepted_resources(&self) -> &[String] {
+        self.resources.excepted.as_deref().unwrap_or(&[])
+    }
+
     /// The accounts, users, roles and `*` in `Principal`.
     #[must_use]
     pub fn identities(&self) -> &[String] {

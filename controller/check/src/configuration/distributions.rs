@@ -139,7 +139,8 @@ impl Route<'_, '_> {
     fn examine_gateway(&self, report: &mut Report) {
         let has_own_name = [".execute-api.", ".lambda-url."].iter().any(|part| self.origin.domain_name.contains(part));
         let values = self.behavior.in_key.iter().chain(&self.behavior.forwarded);
-        let is_certain = self.behavior.unsupported.is_empty()
+        // A function is unsupported too, but it only turns the finding into a doubt.
+        let is_certain = (self.has_function || self.behavior.unsupported.is_empty())
             && !values
                 .filter_map(|values| values.headers.as_ref())
                 .flat_map(|headers| &headers.names)

@@ -108,11 +108,16 @@ impl Balancer {
 #[derive(Debug)]
 pub struct Finder<'s> {
     state: &'s State,
-    /// By ARN and by each DNS name.
-    balancers: OnceCell<BTreeMap<String, (Scope, LoadBalancer)>>,
+    balancers: OnceCell<BTreeMap<BalancerKey, (Scope, LoadBalancer)>>,
     /// Their ARNs, by id and by address with port.
     gateways: OnceCell<BTreeMap<String, String>>,
     records: OnceCell<RecordTargets>,
+}
+
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum BalancerKey {
+    Arn(String),
+    DnsName(String),
 }
 
 /// Each name in a public hosted zone, with the target of its alias or CNAME record if it has one.
@@ -140,8 +145,8 @@ impl<'s> Finder<'s> {
             let endpoint =
                 field_of::<Connection>(&records, VPC_ORIGIN.name, &vpc_origin.vpc_origin_id, "VpcOriginEndpointConfig");
             let found = endpoint.and_then(|connection| {
-                let (scope, description) = self.balancer(&connection.arn)?.clone();
-                let has_own_name = self.balancer(&name).is_some_and(|(_, named)| *named == description);
+                let (scope, description) = self.balancer(&BalancerKey::Arn(connection.arn.clone()))?.clone();
+                let has_own_name = self.balancer_named(&name).is_some_and(|(_, named)| *named == description);
                 Some(Balancer { scope, description, connection, is_vpc_origin: true, has_own_name })
             });
             return found.map_or(Destination::Outside, |balancer| Destination::Balancer(Box::new(balancer)));
@@ -151,7 +156,7 @@ impl<'s> Finder<'s> {
             return Destination::Bucket(Bucket { name: name.to_owned(), is_website, reader });
         }
         for hop in 0..HOPS_MAX {
-            if let Some((scope, description)) = self.balancer(&name).cloned() {
+            if let Some((scope, description)) = self.balancer_named(&name).cloned() {
                 let connection = origin.custom_origin_config.clone().unwrap_or_default();
                 let balancer =
                     Balancer { scope, description, connection, is_vpc_origin: false, has_own_name: hop == 0 };
@@ -166,8 +171,12 @@ impl<'s> Finder<'s> {
         Destination::Outside
     }
 
-    fn balancer(&self, name_or_arn: &str) -> Option<&(Scope, LoadBalancer)> {
-        self.balancers.get_or_init(|| read_balancers(self.state)).get(name_or_arn.trim_start_matches("dualstack."))
+    fn balancer(&self, key: &BalancerKey) -> Option<&(Scope, LoadBalancer)> {
+        self.balancers.get_or_init(|| read_balancers(self.state)).get(key)
+    }
+
+    fn balancer_named(&self, name: &str) -> Option<&(Scope, LoadBalancer)> {
+        self.balancer(&BalancerKey::DnsName(name.trim_start_matches("dualstack.").to_owned()))
     }
 
     /// Stacks build an API's host from its id, or cut it out of its URL, which here has an address and a port and starts with `http:`.
@@ -217,13 +226,14 @@ fn reader_of(records: &Records<'_>, origin: &Origin) -> BucketReader {
     }
 }
 
-fn read_balancers(state: &State) -> BTreeMap<String, (Scope, LoadBalancer)> {
+fn read_balancers(state: &State) -> BTreeMap<BalancerKey, (Scope, LoadBalancer)> {
     let mut balancers = BTreeMap::new();
     for scope in state.scopes() {
         for balancer in state.documents::<LoadBalancer>(scope, "") {
             let arn = balancer.load_balancer_arn();
-            for name in [arn.to_owned(), balancer.dns_name().to_owned()].into_iter().chain(dns_name(arn)) {
-                balancers.entry(name).or_insert_with(|| ((**scope).clone(), balancer.clone()));
+            let names = dns_name(arn).into_iter().chain([balancer.dns_name().to_owned()]);
+            for key in names.map(BalancerKey::DnsName).chain([BalancerKey::Arn(arn.to_owned())]) {
+                balancers.entry(key).or_insert_with(|| ((**scope).clone(), balancer.clone()));
             }
         }
     }

@@ -5,7 +5,7 @@ use drydock_kit::Query;
 use drydock_kit::resources::text;
 use drydock_kit::table::rows::items;
 use drydock_kit::table::{Members, Records};
-use drydock_policy::{Context, Decision, Document, Effect, Policy, Principal, Request, Statement};
+use drydock_policy::{Context, Decision, Document, Effect, Policy, Principal, Request};
 use serde_json::Value;
 
 use super::buckets::arn_of;
@@ -66,7 +66,8 @@ impl OutsideRead<'_> {
         let written = stored(query, &found.name, &POLICY);
         let Ok(policy) = Document::parse(&text(&written["Policy"])) else { return false };
         let prefix = format!(":::{bucket}/");
-        let resources = policy.statements().into_iter().flatten().flat_map(Statement::resources);
+        let statements = policy.statements().into_iter().flatten();
+        let resources = statements.flat_map(|one| one.resources().iter().chain(one.excepted_resources()));
         let keys = resources.filter_map(|resource| Some(resource.split_once(&prefix)?.1));
         // A statement may name no key of this bucket. Only a `NotResource` that excepts all keys excepts the key `*`.
         let mut keys = keys.chain(["index.html", "*"]);
