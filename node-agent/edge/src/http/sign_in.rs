@@ -116,7 +116,7 @@ pub(super) async fn admit(
             Admission::Refresh(earlier) => {
                 let grant = Some(Grant::RefreshToken(earlier.refresh_token.clone()));
                 let own = open_session(client, OpenSessionRequest { rule_arn: gate.rule_arn.clone(), grant });
-                match client.edge.refreshes.join(&earlier, own).await {
+                match client.edge.refreshes.join(&earlier, clock::now() / 1_000, own).await {
                     Ok(session) => {
                         let session = UserSession { signed_in_at: earlier.signed_in_at, ..session };
                         cookies =
