@@ -8,6 +8,7 @@ mod daemons;
 #[path = "../../../../proto/tests/dice.rs"]
 #[allow(clippy::disallowed_types, reason = "prost-reflect takes a HashMap")]
 mod dice;
+mod distributions;
 mod ecs_refusals;
 mod express;
 mod fargate;

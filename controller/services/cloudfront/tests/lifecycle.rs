@@ -1,13 +1,9 @@
 //! Distributions as resources.
 
 use drydock_world::{done, refused};
-use serde_json::{Value, json};
+use serde_json::json;
 
-/// The fields of both.
-fn with(first: &Value, second: &Value) -> Value {
-    let both = [first, second].into_iter().flat_map(|one| one.as_object().unwrap().clone());
-    Value::Object(both.collect())
-}
+use crate::support::with;
 
 #[test]
 fn a_distribution_is_deleted_only_when_it_is_disabled_and_with_its_etag() {

@@ -1,0 +1,25 @@
+//! Distributions that an earlier release has stored.
+
+use drydock_kit::{SCHEMA_FAIR_STORES, SCHEMA_KEPT_DATA, frontends};
+use drydock_world::done;
+use serde_json::json;
+
+#[test]
+fn a_distribution_of_an_earlier_release_waits_for_its_activation() {
+    let world = &mut crate::world().at_schema(SCHEMA_KEPT_DATA);
+    let config = json!({
+        "CallerReference": "a", "Enabled": true, "Comment": "", "Origins": { "Quantity": 0, "Items": [] },
+        "DefaultCacheBehavior": { "TargetOriginId": "o", "ViewerProtocolPolicy": "allow-all" },
+    });
+    let made = done(world, "cloudfront:CreateDistribution", json!({ "DistributionConfig": config }));
+    world.schema = SCHEMA_FAIR_STORES;
+    let update = json!({ "Id": made["Distribution"]["Id"], "IfMatch": made["ETag"], "DistributionConfig": config });
+    done(world, "cloudfront:UpdateDistribution", update);
+    assert_eq!(frontends::all(&world.state).count(), 0);
+
+    let waiting = json!({ "resources": done(world, "events:ListAutomation", json!({}))["resources"] });
+    assert_eq!(done(world, "events:ActivateAnyKind", waiting.clone())["activated"], 1);
+    assert_eq!(done(world, "events:ActivateAnyKind", waiting)["activated"], 0);
+    let names: Vec<String> = frontends::all(&world.state).map(|(_, frontend)| frontend.dns_name).collect();
+    assert_eq!(json!(names), json!([made["Distribution"]["DomainName"]]));
+}
