@@ -1,5 +1,6 @@
 //! A distribution as a whole, as edges and people see it.
 
+use drydock_kit::table::Records;
 use drydock_kit::{Query, frontends};
 use drydock_state::query::component::Category;
 use drydock_world::{World, done};
@@ -69,7 +70,8 @@ fn people_are_told_which_parts_do_not_work() {
         "DefaultCacheBehavior": behavior(json!({ "FieldLevelEncryptionId": "e" })),
     });
     let partial = create(world, config);
-    let query = Query::at(&world.state, frontends::all(&world.state).next().unwrap().0, world.now);
+    let scope = frontends::all(&world.state).next().unwrap().0;
+    let query = Query::at(&world.state, scope, world.now);
     let integration = drydock_cloudfront::SERVICE.integration.unwrap();
     let components = integration.components(&query, Category::LoadBalancer);
     let shown = |id: &str| {
@@ -81,4 +83,10 @@ fn people_are_told_which_parts_do_not_work() {
     let [status, _, _, gaps] = shown(&partial);
     assert_eq!(status, "disabled");
     assert!(gaps.starts_with("its origin far.test isn't") && gaps.ends_with("field-level encryption"), "{gaps}");
+
+    let described = &drydock_cloudfront::SERVICE.described[0];
+    let records = Records::new(described.service, &world.state, scope);
+    let rows = records.all(records.kind(described.kind));
+    let warnings: Vec<_> = rows.iter().map(|row| (described.describe)(&records, &row.members).summary).collect();
+    assert!(warnings.iter().any(|warning| warning.name == partial && warning.consequence == gaps));
 }

@@ -403,7 +403,8 @@ fn a_full_cache_drops_the_response_that_was_used_least_recently() {
         };
         visit(&row, &format!("GET /{number}"), &[], keep).unwrap();
     };
-    for number in [0, 1, 2, 3, 4, 5, 6, 0, 7] {
+    // A response that is replaced gives its room back.
+    for number in [0, 1, 2, 3, 4, 5, 6, 0, 0, 7] {
         put(cache, number, Cache::BODY_BYTES_MAX);
     }
     put(cache, 8, Cache::BODY_BYTES_MAX + 1);
@@ -432,4 +433,42 @@ fn an_error_page_is_read_without_the_viewers_conditions() {
         assert!(page.fails_over(StatusCode::SERVICE_UNAVAILABLE) && !page.fails_over(StatusCode::BAD_GATEWAY));
     };
     visit(&row, "POST /a?b", &["content-length: 3", "range: bytes=1-"], check).unwrap();
+}
+
+#[test]
+fn an_error_says_so_whatever_its_source() {
+    for (status, source, expected) in [
+        (304, Source::Origin, "Miss from cloudfront"),
+        (304, Source::Cache, "Hit from cloudfront"),
+        (400, Source::Origin, "Error from cloudfront"),
+        (400, Source::Cache, "Error from cloudfront"),
+    ] {
+        let (status, mut headers) = (StatusCode::from_u16(status).unwrap(), HeaderMap::new());
+        visit(&row(vec![behavior()]), "GET /", &[], |visit| visit.finish(status, &mut headers, source, ID)).unwrap();
+        assert_eq!(headers["x-cache"], expected);
+    }
+}
+
+#[test]
+fn only_a_preflight_gets_the_allowed_methods() {
+    let cors = GatewayCors { origins: vec!["*".into()], methods: vec!["PUT".into()], ..GatewayCors::default() };
+    let policy = ResponseHeaders { cors: Some(cors), ..ResponseHeaders::default() };
+    let row = row(vec![CacheBehavior { response_headers: Some(policy), ..behavior() }]);
+    for (line, expected) in [("OPTIONS /", true), ("GET /", false)] {
+        let mut headers = HeaderMap::new();
+        let finish = |visit: &Visit<'_>| visit.finish(StatusCode::OK, &mut headers, Source::Origin, ID);
+        visit(&row, line, &["origin: https://a.test"], finish).unwrap();
+        assert_eq!(headers["access-control-allow-origin"], "*");
+        assert_eq!(headers.contains_key("access-control-allow-methods"), expected);
+    }
+}
+
+#[test]
+fn options_are_cached_only_on_request_and_under_their_own_key() {
+    let key = |caches_options, line| {
+        visit(&row(vec![CacheBehavior { caches_options, ..behavior() }]), line, &[], |visit| visit.cache_key()).unwrap()
+    };
+    assert_eq!(key(false, "OPTIONS /"), None);
+    assert_eq!(key(true, "POST /"), None);
+    assert_ne!(key(true, "OPTIONS /").unwrap(), key(true, "GET /").unwrap());
 }

@@ -68,6 +68,7 @@ mod tests {
         let refresh = |old, new| refreshes.join(&session(old), NOW_S, ready(Ok(session(new))));
         drop(refresh("ann", "first"));
         assert_eq!(refresh("ann", "second").await, Ok(session("first")));
+        assert_eq!(refresh("ann", "after the end").await, Ok(session("first")));
         assert_eq!(refresh("bob", "third").await, Ok(session("third")));
         let of_other_provider = UserSession { signature: vec![1], ..session("ann") };
         assert_eq!(refreshes.join(&of_other_provider, NOW_S, ready(Err(561))).await, Err(561));
