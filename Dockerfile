@@ -1,5 +1,5 @@
 # Builds Drydock's image from source. The manual's commands expect its name to be drydock:VERSION.
-ARG BUILDER=rust:1.95.0
+ARG BUILDER=rust:1.100.1
 FROM $BUILDER AS build
 RUN command -v python3 || { apt-get update && apt-get install --yes --no-install-recommends python3; }
 COPY . /source

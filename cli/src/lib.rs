@@ -25,7 +25,6 @@ use drydock_local::{HAS_SERVERS, doctor, projects, up};
 use drydock_project::compose;
 
 /// The whole command: reads the command line, carries it out, and says on stderr what went wrong.
-#[must_use]
 pub fn main() -> ExitCode {
     huge_pages::refuse(true);
     let ended = match processes::Server::of(std::env::args_os().skip(1)).filter(|_| HAS_SERVERS) {

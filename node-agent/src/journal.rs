@@ -306,7 +306,7 @@ mod tests {
     fn a_disk_that_takes_nothing_is_no_damage() {
         // Of a full disk, a quota, one that fails, and one that became read-only.
         for code in [28, 122, 5, 30] {
-            // As sled hands it on.
+            #[expect(clippy::redundant_clone, reason = "sled hands on a clone, which has lost the error's code")]
             let error = sled::Error::Io(std::io::Error::from_raw_os_error(code)).clone();
             assert!(!is_damage(&error.into()), "{code}");
         }

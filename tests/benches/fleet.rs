@@ -68,7 +68,7 @@ async fn start(address: String, left: Arc<AtomicUsize>) -> Result<Vec<Value>> {
     let mut connection = Connection::dial(&address).await?;
     let mut last = Vec::new();
     let taken = |left: usize| left.checked_sub(TASKS_A_CALL);
-    while left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, taken).is_ok() {
+    while left.try_update(Ordering::Relaxed, Ordering::Relaxed, taken).is_ok() {
         let request = json!({ "cluster": CLUSTER, "taskDefinition": "fleet", "count": TASKS_A_CALL });
         let answer = ask(&mut connection, "RunTask", &request).await?;
         let tasks = answer["tasks"].as_array().context("tasks")?;

@@ -9,7 +9,7 @@ use std::process::{ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
 use bollard::Docker;
-use bollard::query_parameters::TagImageOptionsBuilder;
+use bollard::query_parameters::{InspectImageOptions, TagImageOptionsBuilder};
 use drydock_client::failure::Failure;
 use drydock_local::projects::built_images::{NAMESPACE, engine_failure};
 use drydock_local::up::console::Console;
@@ -108,7 +108,7 @@ impl<'a> Repository<'a> {
     /// Puts synchronized files on top of a version, so that later tasks have them too. No step of the Dockerfile runs.
     pub(super) async fn add_files(&self, base: &str, files: &Files, console: &Console) -> Result<String, Failure> {
         // If the base was pruned, the builder would look for it in a public registry.
-        self.docker.inspect_image(base).await.map_err(engine_failure)?;
+        self.docker.inspect_image(base, None::<InspectImageOptions>).await.map_err(engine_failure)?;
         let failure = || Failure::system("can't collect the changed files");
         let scratch = tempfile::tempdir().map_err(failure())?;
         std::fs::write(scratch.path().join("files.tar"), sync::pack(files)?.archive).map_err(failure())?;
@@ -142,7 +142,8 @@ impl<'a> Repository<'a> {
         if !status.map_err(Failure::system("can't run the command docker"))?.success() {
             return Err(Failure::Other(format!("the build of {label} has failed")));
         }
-        let details = self.docker.inspect_image(&self.name).await.map_err(engine_failure)?;
+        let details =
+            self.docker.inspect_image(&self.name, None::<InspectImageOptions>).await.map_err(engine_failure)?;
         let id = details.id.ok_or_else(|| engine_failure("the image has no id"))?;
         let tag = format!("{:.12}", id.trim_start_matches("sha256:"));
         let options = TagImageOptionsBuilder::default().repo(&self.name).tag(&tag).build();

@@ -4,7 +4,7 @@ use drydock_proto::agent::Usages;
 use drydock_proto::control::{ListenerPlace, LocalActivities, StatusResponse};
 use drydock_state::query::component::Category;
 use drydock_words::short::sentence;
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{DOCTYPE, Html, html};
 
 use crate::address::{Address, Screen, within_region};
 use crate::logs::{Logs, Wish};
@@ -195,7 +195,7 @@ impl Page {
             Screen::Mail => beside.held_mail > 0,
             _ => !beside.empty_screens.contains(&screen),
         };
-        Self::framed(200, title, address, &main, &has_content)
+        Self::framed(200, title, address, main, &has_content)
     }
 
     /// Says why there is no such page; or why a button of it did nothing, with the way back.
@@ -211,7 +211,7 @@ impl Page {
             p .lead { (sentence(&refusal.why)) }
             @if of_button { p { a href=(address.href()) { "Back to the page" } } }
         };
-        Self::framed(refusal.status, title.to_owned(), address, &main, &is_never_empty)
+        Self::framed(refusal.status, title.to_owned(), address, main, &is_never_empty)
     }
 
     /// The form that takes a user's access key.
@@ -228,16 +228,10 @@ impl Page {
                 button { "Log in" }
             }
         };
-        Self::framed(401, "Log in".to_owned(), address, &main, &is_never_empty)
+        Self::framed(401, "Log in".to_owned(), address, main, &is_never_empty)
     }
 
-    fn framed(
-        status: u16,
-        title: String,
-        address: &Address,
-        main: &Markup,
-        has_content: &dyn Fn(Screen) -> bool,
-    ) -> Self {
+    fn framed(status: u16, title: String, address: &Address, main: Html, has_content: &dyn Fn(Screen) -> bool) -> Self {
         let title = title + " · Drydock";
         let screens = [
             (Screen::Now, "Overview", "n"),
@@ -265,10 +259,10 @@ impl Page {
                         a href=(screen.path()) data-key=(key) aria-current=[(screen == address.screen).then_some("page")] { (name) }
                     }
                 }
-                main { (PreEscaped(within_region(&main.0, &address.region))) }
+                main { (Html::from_already_escaped(within_region(&main.into_string(), &address.region))) }
             }
         };
-        Self { status, title, changing: changing.0 }
+        Self { status, title, changing: changing.into_string() }
     }
 
     /// The whole document. One that `is_live` asks for its changes.
@@ -288,7 +282,7 @@ impl Page {
                 }
                 body data-live[is_live] {
                     p #connection .notice role="status" {}
-                    (PreEscaped(&self.changing))
+                    (Html::from_already_escaped(self.changing.clone()))
                     footer {
                         details #keys {
                             summary { "Keyboard shortcuts" }

@@ -4,7 +4,7 @@ use drydock_model::requests::clusters::DEFAULT_CLUSTER;
 use drydock_proto::control::LogLine;
 use drydock_words::fit;
 use drydock_words::short::{clock, short_id, since, tasks, times};
-use maud::{Markup, html};
+use maud::{Html, html};
 use prost_types::Timestamp;
 
 use crate::address::{Address, Screen, cluster_in, region_in};
@@ -72,17 +72,17 @@ pub(crate) fn filter_option(text: &str) -> String {
 }
 
 /// The command that shows the same as the page.
-pub(crate) fn command(words: &str, cluster: &str) -> Markup {
+pub(crate) fn command(words: &str, cluster: &str) -> Html {
     commands(&[typed(words, cluster)])
 }
 
 /// The same where it takes several.
-pub(crate) fn commands(typed: &[String]) -> Markup {
+pub(crate) fn commands(typed: &[String]) -> Html {
     folded_commands("command", "Show this in a terminal", typed)
 }
 
 /// Commands that are folded away, each with a button that copies it.
-pub(crate) fn folded_commands(id: &str, label: &str, typed: &[String]) -> Markup {
+pub(crate) fn folded_commands(id: &str, label: &str, typed: &[String]) -> Html {
     html! {
         @if !typed.is_empty() {
             details .commands id=(id) {
@@ -103,8 +103,14 @@ pub(crate) fn running(count: u32, desired: u32) -> String {
 }
 
 /// A labelled value in a list of facts.
-pub(crate) fn fact(label: &str, value: impl maud::Render) -> Markup {
+pub(crate) fn fact(label: &str, value: impl maud::ToHtml) -> Html {
     html! { div { dt { (label) } dd { (value) } } }
+}
+
+/// A section with a heading, or nothing if there is no content.
+pub(crate) fn section_unless_empty(id: &str, heading: &str, content: Html) -> Html {
+    let content = content.into_string();
+    html! { @if !content.is_empty() { section id=(id) { h2 { (heading) } (Html::from_already_escaped(content)) } } }
 }
 
 /// A service's name as people tell it from others.
@@ -113,7 +119,7 @@ pub(crate) fn service_name(cluster: &str, name: &str) -> String {
 }
 
 /// A task of the page's own region.
-pub(crate) fn task_link(arn: &str) -> Markup {
+pub(crate) fn task_link(arn: &str) -> Html {
     Place::default().task_link(arn)
 }
 
@@ -146,11 +152,11 @@ impl<'a> Place<'a> {
         Address { region: self.region.to_owned(), ..Address::of_service(Screen::Service, self.cluster, name) }
     }
 
-    pub(crate) fn service_link(self, name: &str) -> Markup {
+    pub(crate) fn service_link(self, name: &str) -> Html {
         html! { a href=(self.service_page(name).href()) { (self.service_name(name)) } }
     }
 
-    pub(crate) fn task_link(self, arn: &str) -> Markup {
+    pub(crate) fn task_link(self, arn: &str) -> Html {
         let page = Address { region: self.region.to_owned(), ..Address::of_task(arn) };
         html! { a .id href=(page.href()) { (short_id(arn)) } }
     }
@@ -173,7 +179,7 @@ impl<'a> Place<'a> {
 }
 
 /// Leads to the pages of one service.
-pub(crate) fn service_tabs(cluster: &str, name: &str, here: Screen) -> Markup {
+pub(crate) fn service_tabs(cluster: &str, name: &str, here: Screen) -> Html {
     let tabs = [(Screen::Service, "Service", "s"), (Screen::Logs, "Logs", "l"), (Screen::Events, "Timeline", "v")];
     html! {
         nav .tabs aria-label={ "Service " (name) } {
@@ -188,7 +194,7 @@ pub(crate) fn service_tabs(cluster: &str, name: &str, here: Screen) -> Markup {
 }
 
 /// Lines of [`drydock_words`]: items and what is indented below them keep their shape.
-pub(crate) fn sentences<'a>(lines: impl IntoIterator<Item = &'a str>) -> Markup {
+pub(crate) fn sentences<'a>(lines: impl IntoIterator<Item = &'a str>) -> Html {
     html! {
         @for line in lines {
             @if let Some(item) = line.strip_prefix("- ") { p .item { (item) } }
@@ -199,17 +205,17 @@ pub(crate) fn sentences<'a>(lines: impl IntoIterator<Item = &'a str>) -> Markup 
 }
 
 /// A table's head. Narrow screens show `data-head` of each cell instead.
-pub(crate) fn head(names: &[&str]) -> Markup {
+pub(crate) fn head(names: &[&str]) -> Html {
     html! { thead { tr { @for name in names { th scope="col" { (name) } } } } }
 }
 
 /// Says how many things a list leaves out. `noun` is singular.
-pub(crate) fn more(all: usize, shown: usize, noun: &str) -> Markup {
+pub(crate) fn more(all: usize, shown: usize, noun: &str) -> Html {
     more_with_hint(all, shown, noun, "")
 }
 
 /// The same, with words that follow the noun.
-pub(crate) fn more_with_hint(all: usize, shown: usize, noun: &str, hint: &str) -> Markup {
+pub(crate) fn more_with_hint(all: usize, shown: usize, noun: &str, hint: &str) -> Html {
     html! { @if all > shown { p .soft { "… and " (times(count(all - shown), &format!("more {noun}"))) (hint) "." } } }
 }
 
@@ -219,7 +225,7 @@ pub(crate) fn split_after<T>(items: &[T], limit: usize) -> (&[T], &[T]) {
 }
 
 /// Bars on a line from 0 to `whole`: each has a class, a beginning and an end. They repeat figures that stand beside them.
-pub(crate) fn bars(whole: u64, spans: &[(&str, u64, u64)]) -> Markup {
+pub(crate) fn bars(whole: u64, spans: &[(&str, u64, u64)]) -> Html {
     html! {
         svg .bars viewBox={ "0 0 " (WIDTH) " 1" } preserveAspectRatio="none" aria-hidden="true" {
             @for (class, from, to) in spans.iter().filter(|(_, from, to)| to > from) {
@@ -238,7 +244,7 @@ pub(crate) fn extent(from: u64, to: u64, whole: u64) -> (u64, u64) {
 }
 
 /// A form that filters a page: what it has no field for is `kept`.
-pub(crate) fn filter(screen: Screen, kept: &[(&str, &str)], fields: &Markup) -> Markup {
+pub(crate) fn filter(screen: Screen, kept: &[(&str, &str)], fields: &Html) -> Html {
     html! {
         form #filter .filter action=(screen.path()) role="search" {
             @for (name, value) in kept.iter().filter(|(_, value)| !value.is_empty()) {
@@ -250,12 +256,12 @@ pub(crate) fn filter(screen: Screen, kept: &[(&str, &str)], fields: &Markup) -> 
     }
 }
 
-pub(crate) fn text_field(label: &str, text: &str) -> Markup {
+pub(crate) fn text_field(label: &str, text: &str) -> Html {
     html! { label { (label) input type="search" name="text" value=(text) data-key="/"; } }
 }
 
 /// A choice among values with their labels, or all of them. What is chosen is among them, even where it is no more.
-pub(crate) fn choice(label: &str, name: &str, chosen: &str, options: &[(String, String)]) -> Markup {
+pub(crate) fn choice(label: &str, name: &str, chosen: &str, options: &[(String, String)]) -> Html {
     let is_gone = !chosen.is_empty() && options.iter().all(|(value, _)| value != chosen);
     html! {
         label { (label) select name=(name) {
@@ -272,7 +278,7 @@ pub(crate) fn plain(values: &[String]) -> Vec<(String, String)> {
 }
 
 /// A button that says what it is going to do before it does.
-pub(crate) fn button(address: &Address, label: &str, key: &str, action: &str, fields: &Markup) -> Markup {
+pub(crate) fn button(address: &Address, label: &str, key: &str, action: &str, fields: &Html) -> Html {
     html! {
         details .action id=(action) name="action" {
             summary data-key=(key) { (label) }
@@ -305,7 +311,7 @@ fn without_colours(message: &str) -> String {
 }
 
 /// Lines by time, each with the label of its log where there are several logs. It opens at its end.
-pub(crate) fn log_lines(lines: &[(Option<&Markup>, &LogLine)]) -> Markup {
+pub(crate) fn log_lines(lines: &[(Option<&Html>, &LogLine)]) -> Html {
     html! {
         div .log tabindex="0" role="group" aria-label="Log" { ol {
             @for (label, line) in lines {
@@ -321,7 +327,7 @@ pub(crate) fn log_lines(lines: &[(Option<&Markup>, &LogLine)]) -> Markup {
 }
 
 /// The log of one task; `empty` is said where it has no lines.
-pub(crate) fn one_log(log: Option<&Log>, empty: &str) -> Markup {
+pub(crate) fn one_log(log: Option<&Log>, empty: &str) -> Html {
     let lines: Vec<_> = log.iter().flat_map(|log| &log.lines).map(|line| (None, line)).collect();
     let trouble = log.and_then(|log| log.trouble.as_ref());
     html! {

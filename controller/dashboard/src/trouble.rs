@@ -6,7 +6,7 @@ use drydock_state::query::component::{Component, Condition};
 use drydock_words::findings::ONLY_RECORDED;
 use drydock_words::service::{given_up, waited_for};
 use drydock_words::trouble::Trouble;
-use maud::{Markup, Render, html};
+use maud::{Html, Output, ToHtml, html};
 
 use crate::logs::Wish;
 use crate::page::Beside;
@@ -69,9 +69,9 @@ impl Status {
     }
 }
 
-impl Render for Status {
-    fn render(&self) -> Markup {
-        html! { span class={ "badge " (self.class()) } { (self.1) } }
+impl ToHtml for Status {
+    fn append_html_to(&self, output: &mut Output) {
+        output.push(html! { span class={ "badge " (self.class()) } { (self.1) } });
     }
 }
 
@@ -91,7 +91,7 @@ pub(crate) fn log(answer: &ExplainServiceResponse) -> Option<Wish> {
 }
 
 /// The end of a log, without times. An empty log renders nothing.
-pub(crate) fn log_tail(beside: &Beside, wish: Option<&Wish>) -> Markup {
+pub(crate) fn log_tail(beside: &Beside, wish: Option<&Wish>) -> Html {
     html! {
         @if let Some(log) = beside.logs.get(wish).filter(|log| !log.lines.is_empty()) {
             pre .tail { @for line in log.lines.iter().filter(|line| !line.message.trim().is_empty()) { samp { (printable(&excerpt(&line.message))) } "\n" } }

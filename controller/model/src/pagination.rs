@@ -96,7 +96,7 @@ fn open(list: &str, token: &str) -> Result<String, AwsError> {
     }
     let half = |digit: u8| char::from(digit).to_digit(16).and_then(|value| u8::try_from(value).ok());
     let bytes: Option<Vec<u8>> =
-        token.as_bytes().chunks_exact(2).map(|pair| Some(half(pair[0])? << 4 | half(pair[1])?)).collect();
+        token.as_bytes().as_chunks::<2>().0.iter().map(|&[high, low]| Some(half(high)? << 4 | half(low)?)).collect();
     let bytes = bytes.ok_or_else(invalid)?;
     let (seal, key) = bytes.split_at_checked(SEAL_BYTES).ok_or_else(invalid)?;
     let key = std::str::from_utf8(key).map_err(|_| invalid())?;

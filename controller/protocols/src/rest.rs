@@ -134,7 +134,7 @@ fn in_header(of: &Type<'_>, text: &str, name: &str) -> Result<Value, Malformed> 
 fn prefixed(prefix: &str, headers: &[(&str, &str)]) -> Option<Value> {
     let of_it = headers.iter().filter_map(|(name, text)| {
         let begins = name.get(..prefix.len())?.eq_ignore_ascii_case(prefix);
-        Some((name.get(prefix.len()..)?, *text)).filter(|_| begins)
+        begins.then_some((name.get(prefix.len()..)?, *text))
     });
     let mut map = Map::new();
     for (name, text) in of_it {

@@ -26,7 +26,7 @@ impl<'a> Part<'a> {
     fn read(text: &'a str) -> Option<Self> {
         match text.strip_prefix('{').and_then(|text| text.strip_suffix('}')) {
             Some(label) => Some(label.strip_suffix('+').map_or(Self::Label(label), Self::Greedy)),
-            None => Some(Self::Text(text)).filter(|_| !text.contains(['{', '}'])),
+            None => (!text.contains(['{', '}'])).then_some(Self::Text(text)),
         }
     }
 
@@ -46,7 +46,7 @@ impl<'a> Template<'a> {
         let parts = split(path.strip_prefix('/')?).into_iter().map(Part::read).collect::<Option<Vec<_>>>()?;
         let greedy = parts.iter().filter(|part| matches!(part, Part::Greedy(_))).count();
         let query = query.split('&').filter(|parameter| !parameter.is_empty()).collect();
-        Some(Self { parts, query }).filter(|_| greedy <= 1)
+        (greedy <= 1).then_some(Self { parts, query })
     }
 
     /// The path with a text in place of each label.

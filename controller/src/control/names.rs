@@ -76,7 +76,7 @@ fn to_wire(names: &Names) -> control::Names {
 }
 
 fn rule(group: &str, rule: &Ingress) -> control::SecurityGroupRule {
-    let port = |port: u16| Some(i32::from(port)).filter(|_| rule.ports != ALL_PORTS);
+    let port = |port: u16| (rule.ports != ALL_PORTS).then_some(i32::from(port));
     let (cidr_ipv4, referenced_group_id) = match &rule.source {
         Source::Range(range) => (Some(range.to_string()), None),
         Source::Group(group) => (None, Some(group.to_string())),

@@ -107,7 +107,6 @@ async fn ask(core: &Core, named: &Named) -> Vec<Group> {
     let voters = || members.by_id.values().filter(|member| member.votes);
     let others = voters().filter(|member| member.id != core.me).map(|member| member.peer_address.clone()).collect();
     let peers = async |addresses: Vec<String>, enough| {
-        // No async closure within this one: incremental builds crash rustc 1.95 on it.
         let told = join_all(addresses.into_iter().map(peer)).await.into_iter();
         let answers = told.map(|(address, told)| (address, told.and_then(|told| from_hex(&told.fingerprint))));
         Group { answers: answers.collect(), enough }

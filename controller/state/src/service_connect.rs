@@ -158,7 +158,7 @@ impl State {
         let ingress = |offer: &ecs::ServiceConnectService| {
             let (outer, inner) = (offer.ingress_port_override?, port_of(offer, definition)?.1.container_port?);
             let is_needed = outer != inner && definition.network_mode() == ecs::NetworkMode::Awsvpc;
-            Some((u32::try_from(outer).ok()?, u32::try_from(inner).ok()?)).filter(|_| is_needed)
+            is_needed.then_some((u32::try_from(outer).ok()?, u32::try_from(inner).ok()?))
         };
         Some(agent::ServiceConnect {
             namespace_id: namespace.id().to_owned(),

@@ -233,7 +233,7 @@ pub fn deployment_lines(answer: &ExplainServiceResponse) -> Vec<String> {
     if let Some(under) = under.filter(|_| in_progress) {
         let status = spelling::<ServiceDeploymentStatus>(under.status);
         let stage = spelling::<ServiceDeploymentLifecycleStage>(under.lifecycle_stage);
-        let status = Some(status).filter(|_| under.status() != ServiceDeploymentStatus::InProgress);
+        let status = (under.status() != ServiceDeploymentStatus::InProgress).then_some(status);
         let more: Vec<String> =
             status.into_iter().chain((!stage.is_empty()).then(|| format!("stage {stage}"))).collect();
         if !more.is_empty() {

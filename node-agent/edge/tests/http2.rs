@@ -33,7 +33,7 @@ impl Message {
             trailers.insert("grpc-status", HeaderValue::from_static(status));
             Frame::trailers(trailers)
         });
-        let data = Some(Frame::data(Bytes::from(text.to_owned()))).filter(|_| !text.is_empty());
+        let data = (!text.is_empty()).then_some(Frame::data(Bytes::from(text.to_owned())));
         Self(trailers.into_iter().chain(data).collect())
     }
 }

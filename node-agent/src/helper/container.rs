@@ -47,7 +47,8 @@ pub(super) async fn start(docker: &Docker, instance: &str, program: &Path, folde
     let name = format!("drydock-helper-{:.12}", random_hex().map_err(io::Error::other)?);
     let options = CreateContainerOptionsBuilder::default().name(&name).build();
     let created = docker.create_container(Some(options), body).await.map_err(io::Error::other)?;
-    docker.start_container(&created.id, None).await.map_err(io::Error::other)
+    docker.start_container(&created.id, None).await.map_err(io::Error::other)?;
+    Ok(())
 }
 
 /// Removes the instance's helper, if there is one.

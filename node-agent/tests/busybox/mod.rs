@@ -2,7 +2,7 @@
 #![allow(dead_code, unreachable_pub, clippy::unwrap_used, reason = "shared by test files")]
 
 use bollard::Docker;
-use bollard::query_parameters::RemoveImageOptions;
+use bollard::query_parameters::{InspectImageOptions, RemoveImageOptions};
 use drydock_node_agent::config::DockerConfig;
 use drydock_node_agent::runtime::docker::{DockerRuntime, import};
 
@@ -61,7 +61,7 @@ pub async fn runtime(test: &str, instance: &str) -> DockerRuntime {
     let busybox = std::fs::read("/bin/busybox").unwrap();
     let docker = Docker::connect_with_defaults().unwrap();
     // Made again it would leave the first one behind, without a name.
-    if docker.inspect_image(&image(test)).await.is_err() {
+    if docker.inspect_image(&image(test), None::<InspectImageOptions>).await.is_err() {
         import(&docker, REPOSITORY, &tag(test), tar(&busybox)).await.unwrap();
     }
     runtime

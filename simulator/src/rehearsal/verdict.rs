@@ -169,7 +169,7 @@ impl Track {
     }
 
     fn no_task(&mut self, expected: &ExpectNoTask, at: Span, end: Span, state: &State) {
-        let from = expected.from.or(Some(end).filter(|_| expected.until.is_none()));
+        let from = expected.from.or(expected.until.is_none().then_some(end));
         let within = is_within(at, from, expected.until);
         if !within && self.met.is_some() {
             return;

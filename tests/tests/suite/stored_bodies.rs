@@ -205,7 +205,7 @@ async fn a_controller_with_a_lost_or_damaged_file_ends_and_names_it() -> Result<
     let mut bytes = std::fs::read(&file)?;
     // Only the first write is damaged, wherever its parts are. A start reads the newest body, and the clients below read the rest.
     let is_of_first_write = |piece: &[u8]| piece.iter().map(|byte| u32::from(byte ^ b'0')).sum::<u32>() == 8;
-    for piece in bytes.chunks_exact_mut(64).filter(|piece| is_of_first_write(piece)) {
+    for piece in bytes.as_chunks_mut::<64>().0.iter_mut().filter(|piece| is_of_first_write(piece.as_slice())) {
         piece[0] ^= 1;
     }
 

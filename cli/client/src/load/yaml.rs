@@ -176,8 +176,13 @@ impl<'de> Visitor<'de> for ValueVisitor {
         Ok(Value::Integer(value.into()))
     }
 
+    // No field holds more than 64 bits. As a rounded number, a long string of digits keeps its spelling in `parse_verbatim`.
     fn visit_i128<E>(self, value: i128) -> Result<Value, E> {
-        Ok(Value::Integer(value))
+        Ok(Value::Float(value as f64))
+    }
+
+    fn visit_u128<E>(self, value: u128) -> Result<Value, E> {
+        Ok(Value::Float(value as f64))
     }
 
     fn visit_f64<E>(self, value: f64) -> Result<Value, E> {
@@ -207,5 +212,19 @@ impl<'de> Visitor<'de> for ValueVisitor {
             members.push(Member { name: name.value, at: position(name.referenced), node });
         }
         Ok(Value::Object(members))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Value, parse_verbatim};
+
+    #[test]
+    fn an_integer_beyond_64_bits_keeps_its_digits() {
+        for digits in ["18446744073709551616", "-9223372036854775809"] {
+            let root = parse_verbatim(&format!("[{digits}]"), "").map(|root| root.value);
+            let Ok(Value::List(items)) = root else { panic!("{digits} isn't read") };
+            assert!(matches!(&items[0].value, Value::Text(text) if text == digits), "{digits}");
+        }
     }
 }

@@ -38,16 +38,16 @@ fn read_lines(text: &str) -> Option<Lines> {
         let (event, span) = event.ok()?;
         let lines = Lines { line: span.start.line(), parts: BTreeMap::new() };
         let finished = match (event, open.last_mut()) {
-            (Event::Scalar(name, ..), Some(Open { is_list: false, key: key @ None, .. })) => {
+            (Event::Scalar { value: name, .. }, Some(Open { is_list: false, key: key @ None, .. })) => {
                 *key = Some((name.into_owned(), lines.line));
                 continue;
             }
-            (event @ (Event::SequenceStart(..) | Event::MappingStart(..)), _) => {
-                open.push(Open { lines, is_list: matches!(event, Event::SequenceStart(..)), key: None });
+            (event @ (Event::SequenceStart { .. } | Event::MappingStart { .. }), _) => {
+                open.push(Open { lines, is_list: matches!(event, Event::SequenceStart { .. }), key: None });
                 continue;
             }
-            (Event::Scalar(..), _) => lines,
-            (Event::SequenceEnd | Event::MappingEnd, _) => open.pop()?.lines,
+            (Event::Scalar { .. }, _) => lines,
+            (Event::SequenceEnd { .. } | Event::MappingEnd { .. }, _) => open.pop()?.lines,
             _ => continue,
         };
         let Some(parent) = open.last_mut() else { return Some(finished) };

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use bollard::Docker;
-use bollard::query_parameters::CreateImageOptionsBuilder;
+use bollard::query_parameters::{CreateImageOptionsBuilder, InspectImageOptions};
 use bytes::Bytes;
 use drydock_client::failure::Failure;
 use drydock_client::output::reminder::Reminder;
@@ -65,7 +65,7 @@ pub async fn make_hello(docker: &Docker) -> Result<(), Failure> {
     let found = program.metadata().map_err(Failure::system("can't read this program's own file"))?;
     let changed = found.modified().ok().and_then(|time| time.duration_since(std::time::UNIX_EPOCH).ok());
     let build = format!("{}-{}", found.len(), changed.map_or(0, |time| time.as_millis()));
-    if let Ok(image) = docker.inspect_image(HELLO).await
+    if let Ok(image) = docker.inspect_image(HELLO, None::<InspectImageOptions>).await
         && image.config.and_then(|config| config.labels).is_some_and(|labels| labels.get(BUILD_LABEL) == Some(&build))
     {
         return Ok(());

@@ -197,7 +197,7 @@ impl Converter<'_> {
                 Piece::Blank(blank) if is_containers_own(blank, is_verbatim) => blank.spelling.as_str().into(),
                 Piece::Blank(Blank { value: Some(value), .. }) => value.as_str().into(),
                 Piece::Blank(blank) => {
-                    let whole = Some(property).filter(|_| pieces.len() == 1);
+                    let whole = (pieces.len() == 1).then_some(property);
                     self.reference(&blank.name, whole, is_item, &parts)
                 }
             });

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use bollard::query_parameters::InspectImageOptions;
 use drydock_node_agent::runtime::docker::user::engine;
 use drydock_proto::control::LocalOverride;
 use drydock_proto::ecs::{CpuArchitecture, RegisterTaskDefinitionRequest};
@@ -37,7 +38,7 @@ pub(super) async fn compare(
         if !is_valid_name(image) {
             continue;
         }
-        let Ok(details) = docker.inspect_image(image).await else { continue };
+        let Ok(details) = docker.inspect_image(image, None::<InspectImageOptions>).await else { continue };
         let was_built_here = build.is_some() || details.repo_digests.is_none_or(|digests| digests.is_empty());
         if let Some(actual) = details.architecture.filter(|actual| was_built_here && actual != wanted) {
             let name = container.name();

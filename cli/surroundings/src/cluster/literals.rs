@@ -30,7 +30,7 @@ impl Visit<'_> {
         }
         if let Some(Literal { kind: Kind::Parameter, arn, .. }) = Literal::of(text) {
             // Nothing refuses a missing parameter until a task starts, and it is supplied with the task's definition.
-            let local = Some(self.arn("ssm", arn.resource)).filter(|_| !self.scope.contains(&arn));
+            let local = (!self.scope.contains(&arn)).then_some(self.arn("ssm", arn.resource));
             if let Some(local) = &local {
                 let (source, value) = (text.to_owned(), local.as_str().into());
                 self.ledger.record(Invention { source, value, ids: vec![local.clone()], is_guess: false });

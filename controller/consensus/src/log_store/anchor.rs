@@ -62,7 +62,8 @@ impl Anchor {
             Err(BadRecord(reason)) => return Err(StoreError::corrupt(path.display().to_string(), reason)),
         };
         let slots = bytes.get(usize::try_from(SLOTS_AT).unwrap_or(usize::MAX)..).unwrap_or(&[]);
-        let acknowledged = slots.chunks_exact(SLOT_BYTES).filter_map(decode_slot).max().unwrap_or(0);
+        let acknowledged =
+            slots.as_chunks::<SLOT_BYTES>().0.iter().filter_map(|slot| decode_slot(slot)).max().unwrap_or(0);
         Ok(Some(Contents { identity, kind, acknowledged }))
     }
 

@@ -7,7 +7,7 @@ use drydock_state::query::component::Condition;
 use drydock_state::query::timestamp;
 use drydock_words::short::tasks;
 use drydock_words::warnings;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::address::Screen;
 use crate::limits::{BUILD_SILENCE_MS, BUILD_TAIL_LINES};
@@ -35,7 +35,7 @@ pub(crate) fn has_builds(local: &LocalActivities) -> bool {
     all(local).next().is_some()
 }
 
-fn output(lines: &[String]) -> Markup {
+fn output(lines: &[String]) -> Html {
     html! {
         @if !lines.is_empty() {
             div .log tabindex="0" role="group" aria-label="Output" { ol { @for line in lines { li { samp { (printable(line)) } } } } }
@@ -43,7 +43,7 @@ fn output(lines: &[String]) -> Markup {
     }
 }
 
-pub(crate) fn render(local: &LocalActivities) -> (String, Markup) {
+pub(crate) fn render(local: &LocalActivities) -> (String, Html) {
     let main = html! {
         h1 { "Builds" }
         @if !has_builds(local) { p .empty { "There is no build. " code { "drydock dev" } " reports its builds here." } }
@@ -64,7 +64,7 @@ pub(crate) fn render(local: &LocalActivities) -> (String, Markup) {
 }
 
 /// The cards about failed builds and outdated tasks. `running` has the service of each task that runs, by the task's ARN.
-pub(crate) fn problems(local: &LocalActivities, running: &BTreeMap<String, String>, own_region: &str) -> Vec<Markup> {
+pub(crate) fn problems(local: &LocalActivities, running: &BTreeMap<String, String>, own_region: &str) -> Vec<Html> {
     let mut cards = Vec::new();
     for (activity, build) in all(local).filter(|(_, build)| build.status() == LocalBuildStatus::Failed) {
         cards.push(html! {
@@ -99,7 +99,7 @@ pub(crate) fn problems(local: &LocalActivities, running: &BTreeMap<String, Strin
 }
 
 /// The cards that need no correction: running builds and held deliveries.
-pub(crate) fn notices(local: &LocalActivities, held_mail: usize) -> Markup {
+pub(crate) fn notices(local: &LocalActivities, held_mail: usize) -> Html {
     html! {
         @for (activity, build) in all(local).filter(|(activity, build)| is_running(activity, build)) {
             p .problem .moving id={ "building-" (activity.project) "/" (build.image) } {

@@ -3,7 +3,7 @@
 use drydock_state::Millis;
 use drydock_state::query::timestamp;
 use drydock_words::short::duration;
-use maud::{Markup, Render, html};
+use maud::{Html, Output, ToHtml, html};
 
 use crate::address::Address;
 use crate::parts::{ago, time_of_day, when};
@@ -80,7 +80,7 @@ impl Chart {
 
 impl Charts {
     /// The links that change the range of a page's charts.
-    pub(crate) fn ranges(&self, address: &Address) -> Markup {
+    pub(crate) fn ranges(&self, address: &Address) -> Html {
         let span = self.until - self.from;
         let points = self.charts.first().map_or(0, |chart| chart.values.len() as u64);
         html! {
@@ -106,7 +106,7 @@ impl Charts {
         format!("{} {}", when(Some(&timestamp(mark.at)), Some(&timestamp(self.until))), mark.text)
     }
 
-    fn chart(&self, chart: &Chart) -> Markup {
+    fn chart(&self, chart: &Chart) -> Html {
         let peak = chart.values.iter().flatten().copied().reduce(f64::max);
         let latest = chart.latest.map(|value| figure(value, chart.unit));
         // A few percent must not look like a full task.
@@ -131,15 +131,15 @@ impl Charts {
     }
 }
 
-impl Render for Charts {
-    fn render(&self) -> Markup {
-        html! {
+impl ToHtml for Charts {
+    fn append_html_to(&self, output: &mut Output) {
+        output.push(html! {
             @if !self.charts.is_empty() { div .charts { @for chart in &self.charts { (self.chart(chart)) } } }
             @if !self.marks.is_empty() {
                 ul .legend aria-label="Latest marks on the charts" { @for mark in &self.marks[self.marks.len().saturating_sub(4)..] {
                     li { i .mark .scaled[!mark.is_deployment] {} (self.describe(mark)) }
                 } }
             }
-        }
+        });
     }
 }

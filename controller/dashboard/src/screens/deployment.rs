@@ -1,7 +1,7 @@
 //! A service's tasks as squares between its minimum and its maximum: colour and fill say how far a task is, and old tasks are round.
 
 use drydock_words::short::{short_id, tasks};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::address::Address;
 use crate::limits::SQUARES_MAX;
@@ -54,7 +54,7 @@ impl Square {
 
 impl Squares {
     /// `is_moving`: old and new are worth telling apart.
-    pub(crate) fn render(&self, is_moving: bool) -> Markup {
+    pub(crate) fn render(&self, is_moving: bool) -> Html {
         let all: u32 = self.kinds.iter().map(|(_, tasks)| tasks).sum();
         let (lower, upper) = self.bounds.unwrap_or((0, all));
         let each = all.max(upper).div_ceil(SQUARES_MAX).max(1);

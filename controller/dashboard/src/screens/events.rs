@@ -7,7 +7,7 @@ use drydock_proto::ecs::DeploymentRolloutState;
 use drydock_state::Millis;
 use drydock_state::query::timestamp;
 use drydock_words::{fit, steps};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::address::{Address, Screen};
 use crate::limits::COMMANDS_MAX;
@@ -91,7 +91,7 @@ impl Event {
 }
 
 impl Events {
-    pub(crate) fn render(&self, address: &Address) -> (String, Markup) {
+    pub(crate) fn render(&self, address: &Address) -> (String, Html) {
         let whose =
             if address.service.is_empty() { String::new() } else { format!(" {}", shell_word(&address.service)) };
         let all = if address.cluster.is_empty() && self.clusters != [DEFAULT_CLUSTER] { " --all-clusters" } else { "" };
@@ -128,7 +128,7 @@ impl Events {
         (title, main)
     }
 
-    fn filter(&self, address: &Address) -> Markup {
+    fn filter(&self, address: &Address) -> Html {
         let fields = html! {
             (parts::text_field("Text", &address.text))
             label { "Last minutes" input type="number" name="minutes" min="1" value=(address.minutes.unwrap_or(MINUTES)); }
@@ -148,7 +148,7 @@ impl Events {
         (first / step * step, (self.now.max(first) / step + 1) * step)
     }
 
-    fn line_of_time(&self) -> Markup {
+    fn line_of_time(&self) -> Html {
         let (from, to) = self.span();
         let now = timestamp(self.now);
         html! {
@@ -168,7 +168,7 @@ impl Events {
         }
     }
 
-    fn lane(&self, lane: &Lane, from: Millis, to: Millis) -> Markup {
+    fn lane(&self, lane: &Lane, from: Millis, to: Millis) -> Html {
         let place = |at: Millis, until: Millis| extent(at.saturating_sub(from), until.saturating_sub(from), to - from);
         let marks: BTreeSet<u64> = lane.marks.iter().map(|at| place(*at, *at).0 / 4 * 4).collect();
         let marks: String = marks.iter().map(|x| format!("M{x} 16v7")).collect();

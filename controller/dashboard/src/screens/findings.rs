@@ -3,7 +3,7 @@
 use drydock_proto::control::{Finding, FindingResource, Verdict};
 use drydock_state::query::component::{Category, Condition};
 use drydock_words::findings::{SERVICE, counts, details, dismissal, is_failure, label, resources, subject};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::address::{Address, Screen};
 use crate::limits::{FINDINGS_MAX, FINDINGS_UNFOLDED_MAX};
@@ -36,7 +36,7 @@ fn page(resource: &FindingResource, own_region: &str) -> Option<Address> {
     })
 }
 
-fn card(finding: &Finding, own_region: &str, log: &Markup) -> Markup {
+fn card(finding: &Finding, own_region: &str, log: &Html) -> Html {
     let status = match finding.verdict() {
         _ if finding.dismissed => Status::new(Condition::Idle, "dismissed"),
         verdict @ (Verdict::FailingHere | Verdict::WouldFailOnAws) => Status::new(Condition::Failing, label(verdict)),
@@ -67,7 +67,7 @@ fn card(finding: &Finding, own_region: &str, log: &Markup) -> Markup {
 }
 
 /// The cards of the failures. `log` gives the end of the log that belongs to a finding.
-pub(crate) fn failures(findings: &[Finding], own_region: &str, mut log: impl FnMut(&Finding) -> Markup) -> Markup {
+pub(crate) fn failures(findings: &[Finding], own_region: &str, mut log: impl FnMut(&Finding) -> Html) -> Html {
     let failures: Vec<_> = findings.iter().filter(|finding| is_failure(finding)).collect();
     html! {
         @for (rank, finding) in failures.iter().take(FINDINGS_MAX).enumerate() {
@@ -84,7 +84,7 @@ pub(crate) fn failures(findings: &[Finding], own_region: &str, mut log: impl FnM
 }
 
 /// Hints, dismissed findings, and whatever wasn't checked.
-pub(crate) fn notes(findings: &[Finding], own_region: &str) -> Markup {
+pub(crate) fn notes(findings: &[Finding], own_region: &str) -> Html {
     let notes: Vec<Finding> = findings.iter().filter(|finding| !is_failure(finding)).cloned().collect();
     html! {
         @if !notes.is_empty() {

@@ -6,12 +6,12 @@ use drydock_proto::control::{ExplainServiceResponse, ExplainTaskResponse, Placem
 use drydock_words::placement::{awaits_launch, placement_lines};
 use drydock_words::short::{short_id, tasks, times};
 use drydock_words::waits::wait_line;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::now::placed;
 use crate::address::{Address, Screen};
 use crate::limits::COMMANDS_MAX;
-use crate::parts::{self, Place, bars, count, more, more_with_hint};
+use crate::parts::{self, Place, bars, count, more, more_with_hint, section_unless_empty};
 
 /// What it shows.
 #[derive(Debug, Clone, Default)]
@@ -99,7 +99,7 @@ pub struct Room {
 }
 
 impl Fleet {
-    pub(crate) fn render(&self, address: &Address, usages: &Usages) -> (String, Markup) {
+    pub(crate) fn render(&self, address: &Address, usages: &Usages) -> (String, Html) {
         let fields = html! {
             span data-key="/" { (parts::choice("Zone", "zone", &address.zone, &parts::plain(&self.zone_names))) }
             @if self.clusters.len() > 1 || !address.cluster.is_empty() {
@@ -137,7 +137,7 @@ impl Fleet {
         services.chain(tasks)
     }
 
-    fn unplaced(&self) -> Markup {
+    fn unplaced(&self) -> Html {
         let why = |placement: &Placement| html! { @for line in placement_lines(placement) { p .item { (line) } } };
         let cards = html! {
             @for answer in &self.services { @for wait in &answer.waits { @if let Some(placement) = &wait.placement {
@@ -156,12 +156,12 @@ impl Fleet {
                 }
             } }
         };
-        html! { @if !cards.0.is_empty() { section #unplaced { h2 { "Tasks that can't be placed" } (cards) } } }
+        section_unless_empty("unplaced", "Tasks that can't be placed", cards)
     }
 }
 
 impl Zone {
-    fn render(&self, usages: &Usages, region: &str) -> Markup {
+    fn render(&self, usages: &Usages, region: &str) -> Html {
         let percent = |room: Room| room.reserved * 100 / room.all.max(1);
         html! {
             section id={ "machines-" (self.name) } {
@@ -178,7 +178,7 @@ impl Zone {
 }
 
 impl Machine {
-    fn render(&self, usage: Option<&Usage>, region: &str) -> Markup {
+    fn render(&self, usage: Option<&Usage>, region: &str) -> Html {
         let room = |room: Room, used: Option<u32>, unit: &str| {
             html! {
                 p { (room.reserved) " of " (room.all) " " (unit) " reserved" @if let Some(used) = used { ", " (used) " used" } }

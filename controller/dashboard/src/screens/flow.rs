@@ -2,7 +2,7 @@
 
 use drydock_state::query::component::{Condition, Flow};
 use drydock_state::query::timestamp;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::parts::{excerpt, more, time_of_day};
 use crate::trouble::Status;
@@ -39,7 +39,7 @@ fn arrow((x, y): (usize, usize), (to_x, to_y): (usize, usize)) -> String {
     format!("M{x} {from} C{side} {from} {side} {to} {to_x} {to} m-6 -4 l6 4 l-6 4")
 }
 
-pub(super) fn render(flow: &Flow) -> Markup {
+pub(super) fn render(flow: &Flow) -> Html {
     let states = &flow.states[..flow.states.len().min(STATES_MAX)];
     let next: Vec<Vec<usize>> =
         states.iter().map(|state| state.next.iter().copied().filter(|to| *to < states.len()).collect()).collect();

@@ -2,7 +2,7 @@
 
 use drydock_words::difference::Difference;
 use drydock_words::short::{duration, sentence, times};
-use maud::{Markup, html};
+use maud::{Html, html};
 use prost_types::Timestamp;
 
 use crate::address::{Address, Screen};
@@ -47,7 +47,7 @@ pub struct Deployment {
 
 impl History {
     /// `progress` shows the service's tasks and waits, which belong to the current deployment.
-    pub(crate) fn render(&self, address: &Address, now: Option<&Timestamp>, progress: &Markup) -> Markup {
+    pub(crate) fn render(&self, address: &Address, now: Option<&Timestamp>, progress: &Html) -> Html {
         let (latest, earlier) = split_after(&self.deployments, DEPLOYMENTS_UNFOLDED_MAX);
         html! {
             section #deployments {
@@ -67,7 +67,7 @@ impl History {
 }
 
 /// The form names its target, so sending it twice doesn't go back twice.
-pub(crate) fn rollback_fields(number: u64, definition: &str) -> Markup {
+pub(crate) fn rollback_fields(number: u64, definition: &str) -> Html {
     html! {
         input type="hidden" name="deployment" value=(number);
         p { "Rolls back to " (definition) ", with the settings that it was deployed with." }
@@ -75,7 +75,7 @@ pub(crate) fn rollback_fields(number: u64, definition: &str) -> Markup {
 }
 
 impl Deployment {
-    fn render(&self, address: &Address, now: Option<&Timestamp>, progress: Option<&Markup>) -> Markup {
+    fn render(&self, address: &Address, now: Option<&Timestamp>, progress: Option<&Html>) -> Html {
         let service_logs = Address::of_service(Screen::Logs, address.one_cluster(), &address.service);
         let logs = Address { deployment: Some(self.number), ..service_logs };
         html! {
@@ -109,7 +109,7 @@ impl Deployment {
         }
     }
 
-    fn change(&self) -> Markup {
+    fn change(&self) -> Html {
         let differences = match self.differences.as_deref() {
             None if self.is_first => return html! { p .soft { "This is the service's first deployment." } },
             None => return html! { p .soft { "There is no stored configuration to compare." } },
@@ -131,7 +131,7 @@ impl Deployment {
     }
 }
 
-fn list(differences: &[Difference]) -> Markup {
+fn list(differences: &[Difference]) -> Html {
     html! {
         ul .differences { @for difference in differences {
             li {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use drydock_proto::ecs::Task;
 use drydock_words::short::{name_of, short_id, tasks, times};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::address::{Address, Screen};
 use crate::limits::{LOG_LINES_MAX, LOG_LINES_SEARCHED_MAX};
@@ -32,11 +32,11 @@ impl Stream {
     }
 
     /// Each log, with the label of its lines.
-    pub(crate) fn sources(&self, address: &Address) -> Vec<(Markup, Wish)> {
+    pub(crate) fn sources(&self, address: &Address) -> Vec<(Html, Wish)> {
         self.chosen(address).map(|(task, wish)| (parts::task_link(task.task_arn()), wish)).collect()
     }
 
-    pub(crate) fn render(&self, address: &Address, beside: &Beside) -> (String, Markup) {
+    pub(crate) fn render(&self, address: &Address, beside: &Beside) -> (String, Html) {
         let (cluster, name) = (address.one_cluster(), &address.service);
         let whose = match (&address.task[..], &address.revision[..]) {
             ("", _) if address.deployment.is_some() && !self.tasks.is_empty() => {
@@ -69,7 +69,7 @@ impl Stream {
         (title, main)
     }
 
-    fn filter(&self, address: &Address) -> Markup {
+    fn filter(&self, address: &Address) -> Html {
         let option = |task: &Task| {
             let stopped = if task.last_status() == "STOPPED" { " (stopped)" } else { "" };
             (name_of(task.task_arn()).to_owned(), format!("{}{stopped}", short_id(task.task_arn())))
@@ -86,7 +86,7 @@ impl Stream {
 }
 
 /// The latest lines of several logs in the order of their times, and the reasons why lines are missing.
-pub(super) fn merged(sources: &[(Markup, Wish)], beside: &Beside) -> Markup {
+pub(super) fn merged(sources: &[(Html, Wish)], beside: &Beside) -> Html {
     let mut lines = Vec::new();
     let mut troubles = BTreeMap::<&str, u32>::new();
     for (label, wish) in sources {

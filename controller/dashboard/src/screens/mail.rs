@@ -2,7 +2,7 @@
 
 use drydock_state::Millis;
 use drydock_state::query::timestamp;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::address::{Address, Screen};
 use crate::limits::MAIL_MAX;
@@ -65,7 +65,7 @@ impl Brief {
     }
 }
 
-pub(crate) fn list(briefs: &[Brief], address: &Address) -> (String, Markup) {
+pub(crate) fn list(briefs: &[Brief], address: &Address) -> (String, Html) {
     let main = html! {
         h1 { "Mail" }
         p .lead { "SES sends nothing from here. These are the latest messages that it has been given." }
@@ -94,7 +94,7 @@ pub(crate) fn list(briefs: &[Brief], address: &Address) -> (String, Markup) {
 }
 
 impl Message {
-    pub(crate) fn render(&self) -> (String, Markup) {
+    pub(crate) fn render(&self) -> (String, Html) {
         let brief = &self.brief;
         let files: Vec<String> =
             self.attachments.iter().map(|(name, bytes)| format!("{name} ({bytes} bytes)")).collect();

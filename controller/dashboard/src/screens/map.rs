@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use drydock_proto::control::ListenerPlace;
 use drydock_words::address::url;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::charts::figure;
 use super::service::Route;
@@ -128,7 +128,7 @@ impl Layout {
         tiles.iter().map(|tile| if self.is_tile((column, *tile)) { TILE_HEIGHT } else { LANE_HEIGHT }).sum()
     }
 
-    fn links(&self) -> Markup {
+    fn links(&self) -> Html {
         let whole =
             self.columns.iter().enumerate().map(|(column, tiles)| self.height(column, tiles)).max().unwrap_or_default();
         let middle = |(column, tile): Slot| {
@@ -151,7 +151,7 @@ impl Layout {
 }
 
 impl Application {
-    fn tile(&self, tile: &Tile, places: &[ListenerPlace]) -> Markup {
+    fn tile(&self, tile: &Tile, places: &[ListenerPlace]) -> Html {
         let address = tile.entrance.as_ref().map(|route| url(&route.balancer, &route.listener, &route.rule, places));
         let summary = address.as_ref().unwrap_or(&tile.summary);
         let describe = |at: &usize| {
@@ -176,7 +176,7 @@ impl Application {
         }
     }
 
-    pub(crate) fn render(&self, places: &[ListenerPlace]) -> Markup {
+    pub(crate) fn render(&self, places: &[ListenerPlace]) -> Html {
         let layout = Layout::of(&self.tiles);
         let loose = self.tiles.iter().enumerate().filter(|(at, _)| !layout.column_of.contains_key(at));
         html! {

@@ -11,7 +11,7 @@ use drydock_words::findings::is_failure;
 use drydock_words::service::wait_lines;
 use drydock_words::short::{name_of, sentence, since, spelling, tasks, times};
 use drydock_words::warnings;
-use maud::{Markup, html};
+use maud::{Html, html};
 use prost_types::Timestamp;
 
 use super::charts::figure;
@@ -22,7 +22,9 @@ use crate::address::{Address, Screen, cluster_in};
 use crate::limits::COMMANDS_MAX;
 use crate::logs::Wish;
 use crate::page::Beside;
-use crate::parts::{self, Place, ago, bars, count, excerpt, head, more, more_with_hint, sentences};
+use crate::parts::{
+    self, Place, ago, bars, count, excerpt, head, more, more_with_hint, section_unless_empty, sentences,
+};
 use crate::trouble::{self, Status, is_failing};
 
 /// Said on every page while it is so.
@@ -92,7 +94,7 @@ pub struct Brief {
 }
 
 /// The cards about Drydock's own processes.
-fn outages(beside: &Beside) -> Vec<Markup> {
+fn outages(beside: &Beside) -> Vec<Html> {
     let card = |name: &str, status: &str, reason: &str| {
         html! {
                 div .card .problem .bad data-at=(name) { h2 { (name) " " (Status::new(Condition::Failing, status)) } p { (sentence(reason)) } }
@@ -126,7 +128,7 @@ pub(crate) fn placed<'a>(answer: &'a ExplainServiceResponse, own: &str) -> (Plac
 
 impl Now {
     /// Leads to the page of all regions, and to that of each. The first of `regions` is that of the controllers.
-    fn tabs(&self, address: &Address, regions: &[String]) -> Markup {
+    fn tabs(&self, address: &Address, regions: &[String]) -> Html {
         html! {
             nav #regions .tabs aria-label="Regions" {
                 // A link without `region` would be kept in the page's region.
@@ -147,7 +149,7 @@ impl Now {
         wrong.filter_map(trouble::log).chain(failures).collect()
     }
 
-    pub(crate) fn render(&self, address: &Address, beside: &Beside) -> (String, Markup) {
+    pub(crate) fn render(&self, address: &Address, beside: &Beside) -> (String, Html) {
         let mut outages = outages(beside);
         outages.extend(self.local_tasks.iter().flat_map(|tasks| builds::problems(&beside.local, tasks, &self.region)));
         let deploying: Vec<_> =
@@ -188,7 +190,7 @@ impl Now {
         (title, main)
     }
 
-    fn commands(&self, address: &Address, deploying: &[&ExplainServiceResponse]) -> Markup {
+    fn commands(&self, address: &Address, deploying: &[&ExplainServiceResponse]) -> Html {
         let services = self
             .explained
             .iter()
@@ -216,7 +218,7 @@ impl Now {
     }
 
     /// A failing service's log appears once, with the first finding about the service.
-    fn failure_cards(&self, beside: &Beside) -> Markup {
+    fn failure_cards(&self, beside: &Beside) -> Html {
         let mut failing: Vec<_> = self.explained.iter().filter(|answer| is_failing(answer)).collect();
         findings::failures(&self.findings, &self.region, |finding| {
             let position = failing.iter().position(|answer| answer.findings.contains(finding));
@@ -243,7 +245,7 @@ impl Now {
     }
 
     /// The failures of standalone tasks, and of services that have recovered.
-    fn other_failures(&self, beside: &Beside) -> Markup {
+    fn other_failures(&self, beside: &Beside) -> Html {
         let known: Vec<_> = self
             .explained
             .iter()
@@ -265,10 +267,10 @@ impl Now {
                 }
             } }
         };
-        html! { @if !cards.0.is_empty() { section #failures { h2 { "Earlier failures" } (cards) } } }
+        section_unless_empty("failures", "Earlier failures", cards)
     }
 
-    fn table(&self, beside: &Beside) -> Markup {
+    fn table(&self, beside: &Beside) -> Html {
         html! {
             section #services {
                 h2 { "Services" }
@@ -287,7 +289,7 @@ impl Now {
         }
     }
 
-    fn row(&self, service: &Brief, beside: &Beside) -> Markup {
+    fn row(&self, service: &Brief, beside: &Beside) -> Html {
         let place = Place { region: &service.region, cluster: &service.cluster };
         html! {
             tr id={ "service-" (place.id()) "/" (service.name) } {
@@ -315,7 +317,7 @@ fn all_is_well(address: &Address) -> String {
     }
 }
 
-fn deployment(answer: &ExplainServiceResponse, own_region: &str) -> Markup {
+fn deployment(answer: &ExplainServiceResponse, own_region: &str) -> Html {
     let (place, name) = placed(answer, own_region);
     let all = answer.service.iter().flat_map(|service| &service.deployments);
     let running = |primary: bool| -> u64 {
@@ -341,7 +343,7 @@ fn is_well(controller: &Controller) -> bool {
     controller.reachable && controller.trouble.is_empty()
 }
 
-fn controllers(status: &StatusResponse) -> Markup {
+fn controllers(status: &StatusResponse) -> Html {
     let mut by_name: Vec<_> = status.controllers.iter().collect();
     by_name.sort_by_key(|one| &one.name);
     html! {

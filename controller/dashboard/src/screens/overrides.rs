@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use drydock_proto::control::LocalOverride;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::parts::excerpt;
 
 /// Every user sees this note, so it omits values, commands and the machine's paths, which only operators may read.
-pub(crate) fn render(overrides: &BTreeMap<String, LocalOverride>) -> Markup {
+pub(crate) fn render(overrides: &BTreeMap<String, LocalOverride>) -> Html {
     html! {
         @if !overrides.is_empty() {
             section #overrides {
@@ -22,7 +22,7 @@ pub(crate) fn render(overrides: &BTreeMap<String, LocalOverride>) -> Markup {
     }
 }
 
-fn changes(change: &LocalOverride) -> Markup {
+fn changes(change: &LocalOverride) -> Html {
     let variables: Vec<&str> = change.environment.keys().map(String::as_str).collect();
     let mounts: Vec<&str> = change.mounts.iter().map(|mount| mount.target.as_str()).collect();
     html! {

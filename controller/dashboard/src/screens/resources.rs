@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use drydock_model::managed::CLUSTER;
 use drydock_model::published;
 use drydock_state::query::component::{Category, Component, Flow};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::charts::Charts;
 use super::map::Tile;
@@ -51,13 +51,13 @@ pub struct Neighbours {
 }
 
 impl Links {
-    pub(crate) fn facts(&self, callers_label: &str) -> Markup {
+    pub(crate) fn facts(&self, callers_label: &str) -> Html {
         html! { (self.callers.fact(callers_label)) (self.callees.fact("Connects to")) }
     }
 }
 
 impl Neighbours {
-    fn fact(&self, label: &str) -> Markup {
+    fn fact(&self, label: &str) -> Html {
         let list = html! {
             @for (position, tile) in self.shown.iter().enumerate() {
                 @if position > 0 { ", " }
@@ -81,7 +81,7 @@ pub struct Resources {
 }
 
 impl Resources {
-    pub(crate) fn render(&self, address: &Address, beside: &Beside) -> (String, Markup) {
+    pub(crate) fn render(&self, address: &Address, beside: &Beside) -> (String, Html) {
         let (title, plural, words) = match self.category {
             Category::LoadBalancer => ("Load balancers", "load balancers", Some("load-balancer list")),
             Category::Database => ("Databases and caches", "databases or caches", Some("database list")),
@@ -121,7 +121,7 @@ impl Resources {
 }
 
 impl Resource {
-    fn render(&self, beside: &Beside) -> Markup {
+    fn render(&self, beside: &Beside) -> Html {
         let (one, status) = (&self.component, Status::of_component(&self.component));
         let task = Address {
             region: one.region.clone(),

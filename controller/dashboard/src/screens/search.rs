@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use drydock_proto::ecs::Task;
 use drydock_state::query::component::Category;
 use drydock_words::short::{tasks, times};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::logs::merged;
 use crate::address::{Address, Screen};
@@ -41,7 +41,7 @@ pub struct LogGroup {
 }
 
 impl LogGroup {
-    fn label(&self) -> Markup {
+    fn label(&self) -> Html {
         // The lines of a shared group don't say which function wrote them.
         let [function] = self.functions.as_slice() else { return html! { b { (self.name) } } };
         let functions = Address::of(Screen::Resources(Category::Function));
@@ -52,7 +52,7 @@ impl LogGroup {
 
 impl Search {
     /// Each log, with the label of its lines.
-    pub(crate) fn sources(&self, address: &Address) -> Vec<(Markup, Wish)> {
+    pub(crate) fn sources(&self, address: &Address) -> Vec<(Html, Wish)> {
         let mut sources = Vec::new();
         for task in &self.tasks {
             let place = Place::of(task.task_arn(), &self.region);
@@ -66,7 +66,7 @@ impl Search {
         sources
     }
 
-    pub(crate) fn render(&self, address: &Address, beside: &Beside) -> (String, Markup) {
+    pub(crate) fn render(&self, address: &Address, beside: &Beside) -> (String, Html) {
         let title = match address.function.as_str() {
             "" => "Logs".to_owned(),
             function => format!("Logs of function {function}"),
@@ -96,7 +96,7 @@ impl Search {
         (title, main)
     }
 
-    fn coverage(&self, address: &Address) -> Markup {
+    fn coverage(&self, address: &Address) -> Html {
         let services: BTreeSet<_> = self.tasks.iter().map(|task| (task.cluster_arn(), task.group())).collect();
         let functions: usize = self.groups.iter().map(|group| group.functions.len()).sum();
         html! {
@@ -113,7 +113,7 @@ impl Search {
     }
 }
 
-fn command(address: &Address) -> Markup {
+fn command(address: &Address) -> Html {
     let subject = match address.function.as_str() {
         "" => String::new(),
         function => format!(" function:{}", parts::shell_word(function)),

@@ -14,7 +14,7 @@ use drydock_words::findings::is_failure;
 use drydock_words::service::{deployment_lines, wait_lines, what_failed};
 use drydock_words::short::{name_of, spelling, times};
 use drydock_words::{fit, typed};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::charts::Charts;
 use super::history::{History, rollback_fields};
@@ -85,7 +85,7 @@ pub struct Group {
 }
 
 impl Service {
-    pub(crate) fn render(&self, address: &Address, beside: &Beside) -> (String, Markup) {
+    pub(crate) fn render(&self, address: &Address, beside: &Beside) -> (String, Html) {
         let (cluster, name) = whose(&self.explained);
         let service = self.explained.service.clone().unwrap_or_default();
         let counts = parts::running(service.running_count().unsigned_abs(), service.desired_count().unsigned_abs());
@@ -129,7 +129,7 @@ impl Service {
         (title, main)
     }
 
-    fn details(&self, service: &ecs::Service, beside: &Beside) -> Markup {
+    fn details(&self, service: &ecs::Service, beside: &Beside) -> Html {
         html! {
             section #details {
                 h2 { "Details" }
@@ -151,7 +151,7 @@ impl Service {
         }
     }
 
-    fn commands(&self, cluster: &str, name: &str) -> Markup {
+    fn commands(&self, cluster: &str, name: &str) -> Html {
         let traffic = (!self.routes.is_empty()).then_some("service traffic ");
         let has_stopped = self.tasks.iter().any(|(task, _)| task.desired_status() == "STOPPED");
         let stopped = has_stopped.then_some("task list --desired-status=STOPPED --service=");
@@ -162,7 +162,7 @@ impl Service {
         parts::commands(&all.map(|words| parts::typed(&format!("{words}{name}"), cluster)).collect::<Vec<_>>())
     }
 
-    fn buttons(&self, address: &Address, service: &ecs::Service) -> Markup {
+    fn buttons(&self, address: &Address, service: &ecs::Service) -> Html {
         let has_count = service.scheduling_strategy() != SchedulingStrategy::Daemon;
         let scale = html! { label { "Tasks" input type="number" name="count" min="0" required value=(service.desired_count()); } };
         let redeploy = html! { p { "Replaces all tasks with new tasks of " (name_of(service.task_definition())) "." } };
@@ -187,7 +187,7 @@ impl Service {
         }
     }
 
-    fn progress(&self) -> Markup {
+    fn progress(&self) -> Html {
         let answer = &self.explained;
         let is_moving = trouble::is_deploying(answer);
         let under = answer.deployment.as_ref().and_then(|deployment| deployment.service_deployment.as_ref());
@@ -210,7 +210,7 @@ impl Service {
         }
     }
 
-    fn failure(&self, cluster: &str, beside: &Beside) -> Markup {
+    fn failure(&self, cluster: &str, beside: &Beside) -> Html {
         let lines = what_failed(&self.explained, &[]);
         let (told, commands) = lines.split_at(lines.iter().rposition(|line| line == "Try:").unwrap_or(lines.len()));
         let failed = self.explained.last_failure.as_ref().and_then(|failure| failure.task.as_ref());
@@ -229,7 +229,7 @@ impl Service {
         }
     }
 
-    fn task_table(&self) -> Markup {
+    fn task_table(&self) -> Html {
         html! {
             section #tasks {
                 h2 { "Tasks" }
@@ -253,7 +253,7 @@ impl Service {
         }
     }
 
-    fn event_table(&self) -> Markup {
+    fn event_table(&self) -> Html {
         html! {
             details #events .more {
                 summary { "Latest events" }
@@ -287,7 +287,7 @@ pub(crate) fn lifecycle(status: &str, health: Option<i32>) -> Status {
     }
 }
 
-pub(crate) fn tags(tags: &[ecs::Tag]) -> Markup {
+pub(crate) fn tags(tags: &[ecs::Tag]) -> Html {
     html! {
         @if !tags.is_empty() {
             section #tags { h2 { "Tags" } dl .card { @for tag in tags { dt { (tag.key()) } dd { (tag.value()) } } } }
@@ -296,12 +296,12 @@ pub(crate) fn tags(tags: &[ecs::Tag]) -> Markup {
 }
 
 impl Route {
-    pub(crate) fn link(&self, places: &[ListenerPlace]) -> Markup {
+    pub(crate) fn link(&self, places: &[ListenerPlace]) -> Html {
         let url = url(&self.balancer, &self.listener, &self.rule, places);
         html! { @if url.starts_with("http") { a href=(url) rel="noreferrer" data-key="o" { (url) } } @else { (url) } }
     }
 
-    pub(crate) fn render(&self, places: &[ListenerPlace]) -> Markup {
+    pub(crate) fn render(&self, places: &[ListenerPlace]) -> Html {
         let action =
             self.rule.actions.last().map(|action| spelling::<ActionTypeEnum>(action.r#type)).unwrap_or_default();
         let whole: u64 = self.groups.iter().map(|group| group.weight).sum();

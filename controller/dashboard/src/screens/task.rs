@@ -8,7 +8,7 @@ use drydock_words::failure::in_short;
 use drydock_words::short::{duration, millis, name_of, number, sentence, short_id};
 use drydock_words::steps::{Activity, of_task};
 use drydock_words::task::{ebs_volume, task_text};
-use maud::{Markup, html};
+use maud::{Html, html};
 use prost_types::Timestamp;
 
 use super::service::{lifecycle, tags};
@@ -38,7 +38,7 @@ impl Task {
         Wish::of(self.explained.task.as_ref()?, &address.container, &address.text)
     }
 
-    pub(crate) fn render(&self, address: &Address, beside: &Beside) -> (String, Markup) {
+    pub(crate) fn render(&self, address: &Address, beside: &Beside) -> (String, Html) {
         let task = self.explained.task.clone().unwrap_or_default();
         let (cluster, id) = (cluster_in(task.task_arn()), short_id(task.task_arn()));
         let why = stop_reason(&task, self.stop_cause);
@@ -91,7 +91,7 @@ impl Task {
         (format!("Task {id}"), main)
     }
 
-    fn log(&self, task: &ecs::Task, address: &Address, beside: &Beside) -> Markup {
+    fn log(&self, task: &ecs::Task, address: &Address, beside: &Beside) -> Html {
         let names: Vec<String> = task.containers.iter().map(|container| container.name().to_owned()).collect();
         let fields = html! {
             (parts::text_field("Text", &address.text))
@@ -126,7 +126,7 @@ pub(super) fn stop_reason(task: &ecs::Task, cause: Option<StopCause>) -> String 
     }
 }
 
-fn steps(task: &ecs::Task, now: Option<&Timestamp>) -> Markup {
+fn steps(task: &ecs::Task, now: Option<&Timestamp>) -> Html {
     let steps = of_task(task, now);
     let (begin, whole) =
         (steps.first().map_or(0, |step| millis(&step.began)), steps.iter().map(|step| step.took).sum());
@@ -156,7 +156,7 @@ fn steps(task: &ecs::Task, now: Option<&Timestamp>) -> Markup {
     }
 }
 
-fn containers(task: &ecs::Task) -> Markup {
+fn containers(task: &ecs::Task) -> Html {
     let runs = task.containers.iter().filter(|container| container.last_status() == "RUNNING");
     let shell = |container: &Container| {
         let words = format!("exec {} --container={}", short_id(task.task_arn()), shell_word(container.name()));

@@ -7,7 +7,7 @@ use drydock_proto::edge::Span;
 use drydock_state::query::component::Condition;
 use drydock_state::query::timestamp;
 use drydock_words::short::times;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::logs::merged;
 use super::search::Search;
@@ -105,7 +105,7 @@ fn duration(micros: u64) -> String {
     }
 }
 
-pub(crate) fn list(traces: &[Brief], address: &Address) -> (String, Markup) {
+pub(crate) fn list(traces: &[Brief], address: &Address) -> (String, Html) {
     let main = html! {
         h1 { "Traces" }
         (parts::filter(Screen::Traces, &[], &parts::text_field("Text", &address.text)))
@@ -140,11 +140,11 @@ impl Trace {
         Address { text, ..Address::of(Screen::Search) }
     }
 
-    pub(crate) fn sources(&self) -> Vec<(Markup, Wish)> {
+    pub(crate) fn sources(&self) -> Vec<(Html, Wish)> {
         self.search.sources(&self.log_search())
     }
 
-    pub(crate) fn render(&self, beside: &Beside) -> (String, Markup) {
+    pub(crate) fn render(&self, beside: &Beside) -> (String, Html) {
         let brief = Brief::of(&self.spans).unwrap_or_default();
         let (start, end) = brief.extent;
         let ordered = in_order(&self.spans);
@@ -168,7 +168,7 @@ impl Trace {
     }
 }
 
-fn row(span: &Span, depth: usize, (start, end): (u64, u64)) -> Markup {
+fn row(span: &Span, depth: usize, (start, end): (u64, u64)) -> Html {
     let tone = if span.has_failed { "bad" } else { "data" };
     let from = span.start_micros - start;
     let length = span.end_micros.saturating_sub(span.start_micros);

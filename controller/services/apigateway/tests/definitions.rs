@@ -204,3 +204,17 @@ fn a_log_that_is_not_upgraded_keeps_the_earlier_refusals() {
     let integration = json!({ "ApiId": id, "IntegrationType": "AWS_PROXY", "IntegrationSubtype": "SQS-SendMessage" });
     refused(world, "apigatewayv2:CreateIntegration", integration, "BadRequestException: Drydock has no integrations");
 }
+
+/// Generators round the bounds of `int64` and `uint64`, which takes them out of range.
+#[test]
+fn bounds_beyond_64_bits_are_imported() {
+    let bounds = "definitions: { Count: { minimum: -9223372036854776000, maximum: 18446744073709552000 } }";
+    Api::rest().put("overwrite", &format!("{REST}{bounds}")).unwrap();
+}
+
+#[test]
+fn a_document_in_yaml_has_the_values_that_it_has_in_json() {
+    let text = r#"{"a": [null, true, -1, 1, 1.5, "1", {}], "low": -9223372036854776000, "high": 18446744073709552000}"#;
+    let drydock_model::document::Document(read) = serde_saphyr::from_str(text).unwrap();
+    assert_eq!(read, serde_json::from_str::<Value>(text).unwrap());
+}

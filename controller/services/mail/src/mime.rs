@@ -2,7 +2,7 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use mail_parser::{Address, MessageParser, MimeHeaders as _, PartType};
+use mail_parser::{AddressList, Mailbox, MessageParser, MessagePart, PartKind};
 
 use crate::held::{Attachment, Content};
 use crate::outgoing::{Addressed, Destination, Outgoing};
@@ -17,12 +17,9 @@ pub(crate) fn read(base64: &str, bytes_max: usize) -> Result<Outgoing, String> {
         return Err(format!("The message has more than {bytes_max} bytes."));
     }
     let message = MessageParser::default().parse(&bytes).ok_or("The raw message has no headers.")?;
-    // The library would convert a text to HTML and back, which would show a part that wasn't sent.
-    let texts: Vec<&str> = message.text_bodies().filter_map(|part| as_text(&part.body)).collect();
-    let pages: Vec<&str> = message.html_bodies().filter_map(|part| as_html(&part.body)).collect();
     let attachments = message.attachments().map(|part| Attachment {
         name: part.attachment_name().or(part.content_id()).unwrap_or("unnamed").to_owned(),
-        bytes: part.len(),
+        bytes: part.decoded_len(),
     });
     let destination = Destination {
         to_addresses: mailboxes(message.to()),
@@ -34,8 +31,8 @@ pub(crate) fn read(base64: &str, bytes_max: usize) -> Result<Outgoing, String> {
         reply_to: mailboxes(message.reply_to()),
         subject: message.subject().unwrap_or_default().to_owned(),
         content: Content {
-            text: (!texts.is_empty()).then(|| texts.join("\n")),
-            html: (!pages.is_empty()).then(|| pages.join("\n")),
+            text: joined(message.text_body(), |kind| matches!(kind, PartKind::Text)),
+            html: joined(message.html_body(), |kind| matches!(kind, PartKind::Html)),
             attachments: attachments.collect(),
             ..Content::default()
         },
@@ -43,18 +40,16 @@ pub(crate) fn read(base64: &str, bytes_max: usize) -> Result<Outgoing, String> {
     })
 }
 
-fn as_text<'a>(body: &'a PartType<'_>) -> Option<&'a str> {
-    if let PartType::Text(text) = body { Some(text) } else { None }
+/// Joins the parts of one kind. A body lists other parts too, and converting those would show a text or a page that wasn't sent.
+fn joined<'a>(body: impl Iterator<Item = MessagePart<'a>>, is_wanted: fn(PartKind<'a>) -> bool) -> Option<String> {
+    let texts: Vec<_> = body.filter(|part| is_wanted(part.kind())).filter_map(|part| part.text()).collect();
+    (!texts.is_empty()).then(|| texts.join("\n"))
 }
 
-fn as_html<'a>(body: &'a PartType<'_>) -> Option<&'a str> {
-    if let PartType::Html(html) = body { Some(html) } else { None }
-}
-
-fn mailboxes(header: Option<&Address<'_>>) -> Vec<String> {
-    let mailbox = |one: &mail_parser::Addr<'_>| match (one.name(), one.address()?) {
+fn mailboxes(header: Option<AddressList<'_>>) -> Vec<String> {
+    let written = |mailbox: Mailbox<'_>| match (mailbox.name(), mailbox.address()?) {
         (Some(name), address) => Some(format!("{name} <{address}>")),
         (None, address) => Some(address.to_owned()),
     };
-    header.into_iter().flat_map(Address::iter).filter_map(mailbox).collect()
+    header.into_iter().flat_map(|list| list.mailboxes()).filter_map(written).collect()
 }

@@ -261,7 +261,7 @@ fn damaged_expressions_never_panic() {
     let mut accepted = 0;
     for (at, _) in WHOLE.char_indices() {
         for text in ["", "'", "[", ")", "é", "\\"]
-            .map(|part| format!("{}{part}{}", &WHOLE[..at], &WHOLE[at..].chars().skip(1).collect::<String>()))
+            .map(|part| format!("{}{part}{}", &WHOLE[..at], WHOLE[at..].chars().skip(1).collect::<String>()))
         {
             let mut world = World::with(&[&drydock_stepfunctions::SERVICE]);
             let states = json!({ "A": { "Type": "Pass", "Parameters": { "v.$": text }, "End": true } });

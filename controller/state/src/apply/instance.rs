@@ -260,7 +260,7 @@ impl Apply<'_> {
         }
         let arn = self.arn(Resource::ContainerInstance(cluster.name.to_string(), row.key.to_string()));
         let reason = format!("Container instance {arn} was deregistered");
-        let cause = Some(StopCause::InstanceDeregistered).filter(|_| self.schema >= SCHEMA_CORRECTED);
+        let cause = (self.schema >= SCHEMA_CORRECTED).then_some(StopCause::InstanceDeregistered);
         for task in tasks {
             self.end_task(&task, &Why { code: Some(StopCode::InfrastructureHealth), reason: &reason, cause }, None)?;
         }

@@ -118,8 +118,8 @@ pub(crate) fn names(names: &Names) -> wire::Names {
         wire::SecurityGroupRule {
             group_id: group.to_string(),
             ip_protocol: rule.protocol.as_str().to_owned(),
-            from_port: Some(rule.ports.0.into()).filter(|_| rule.ports != ALL_PORTS),
-            to_port: Some(rule.ports.1.into()).filter(|_| rule.ports != ALL_PORTS),
+            from_port: (rule.ports != ALL_PORTS).then_some(rule.ports.0.into()),
+            to_port: (rule.ports != ALL_PORTS).then_some(rule.ports.1.into()),
             cidr_ipv4: range,
             referenced_group_id: source,
         }

@@ -180,7 +180,7 @@ fn host(headers: &mut HeaderMap, authority: Option<&str>, passage: &Passage<'_>)
             let is_there = authority.is_none() && is_alone;
             let plain = || named.to_ascii_lowercase();
             match split_port(named) {
-                _ if passage.balancer.preserves_host => Some(named.to_owned()).filter(|_| !is_there),
+                _ if passage.balancer.preserves_host => (!is_there).then_some(named.to_owned()),
                 (host, Some(b"80" | b"443")) if *is_usual => Some(host.to_ascii_lowercase()),
                 (host, None) if !is_usual => Some([&*host.to_ascii_lowercase(), port.as_bytes()].join(&b':')),
                 _ if !is_there || named.iter().any(u8::is_ascii_uppercase) => Some(plain()),

@@ -58,7 +58,7 @@ fn visit<T>(
 ) -> Result<T, u16> {
     let mut table = table(&[], vec![rule("default", Vec::new(), fixed("500"))], Vec::new());
     table.load_balancers[0].listeners[0].distribution = Some(row.clone());
-    let host = Some(HOST).filter(|_| !headers.iter().any(|header| header.starts_with("host:")));
+    let host = (!headers.iter().any(|header| header.starts_with("host:"))).then_some(HOST);
     let (world, ask) = (World::new(&table), Ask::new(line, &[host.as_slice(), headers].concat()));
     let visited = world.listener().distribution.as_ref().unwrap().visit(ask.request(), headers.contains(&RELAYED));
     visited.map(|visit| then(&visit)).map_err(|own| own.status().as_u16())

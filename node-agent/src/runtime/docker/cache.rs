@@ -172,7 +172,7 @@ pub(crate) async fn sweep(runtime: &DockerRuntime, now: Millis) -> Result<Vec<St
             seen.repo_tags.unwrap_or_default().into_iter().partition(|tag| ours.contains(tag));
         // By its names, then by its id where it has none. What has a name of somebody else's loses ours and stays.
         let mut gone = true;
-        for reference in ours.iter().chain(Some(&id).filter(|_| others.is_empty())) {
+        for reference in ours.iter().chain(others.is_empty().then_some(&id)) {
             gone &= remove(docker, reference).await?;
         }
         if gone {

@@ -2,26 +2,25 @@
 //! an answer, and where the two engines use other words for the same.
 
 use bollard::errors::Error;
-use bollard::models::{ContainerInspectResponse, ContainerSummary, ImageInspect, SystemInfo};
-use bollard::query_parameters::{InspectContainerOptions, ListContainersOptions};
-use bollard::{BollardRequest, ClientVersion, Docker};
+use bollard::models::{
+    ContainerInspectResponse, ContainerStateStatusEnum, ContainerSummary, ContainerSummaryStateEnum, ImageInspect,
+    SystemInfo,
+};
+use bollard::query_parameters::{InspectContainerOptions, InspectImageOptions, ListContainersOptions};
+use bollard::{BollardRequest, Docker};
 use hyper::Uri;
-use hyper::header::HeaderValue;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::complaints::Complaint;
 use super::{PING_TIMEOUT, REQUEST_TIMEOUT};
 
-/// A login to a registry, as base64 of JSON.
-const LOGIN: &str = "x-registry-auth";
 /// The end of a container and its removal, as events: Docker's word, then Podman's. Podman says Docker's in its answers, and
 /// chooses them by its own.
 pub(crate) const ENDED: [&str; 2] = ["die", "died"];
 pub(crate) const REMOVED: [&str; 2] = ["destroy", "remove"];
-/// States of containers that Podman alone has, each with Docker's word for it.
-const STATES: [(&str, &str); 4] =
-    [("stopped", "exited"), ("initialized", "created"), ("configured", "created"), ("unknown", "dead")];
+/// Podman's states of containers that bollard can't read, each with Docker's word for it.
+const STATES: [(&str, &str); 3] = [("initialized", "created"), ("configured", "created"), ("unknown", "dead")];
 
 /// Where the engine listens: by a setting, else where the `docker` command would look.
 pub(crate) fn host(setting: Option<&str>) -> std::io::Result<String> {
@@ -46,37 +45,20 @@ pub async fn connect(setting: Option<&str>) -> Result<Docker, Error> {
     docker.ping().await?;
     // Podman starts programs of its own to ask for their versions.
     let docker = docker.with_timeout(REQUEST_TIMEOUT).negotiate_version().await?;
-    let version = docker.client_version();
-    Ok(docker.with_request_modifier(move |request| prepare(request, &version)))
+    Ok(docker.with_request_modifier(split_changes))
 }
 
-/// Names the version, which bollard drops from the path, and writes a login in the alphabet that the engine reads: it passes
-/// over one that it can't read. An import's changes become parameters of their own, because Podman doesn't split bollard's lines.
-fn prepare(mut request: BollardRequest, version: &ClientVersion) -> BollardRequest {
+/// Makes each change of an import a parameter of its own, because Podman doesn't split bollard's lines.
+fn split_changes(mut request: BollardRequest) -> BollardRequest {
+    let path = request.uri().path();
+    let Some(query) = request.uri().query().filter(|_| path.ends_with("/images/create")) else { return request };
+    let split =
+        |pair: &str| if pair.starts_with("changes=") { pair.replace("%0A", "&changes=") } else { pair.to_owned() };
+    let query = query.split('&').map(split).collect::<Vec<_>>().join("&");
     let mut parts = request.uri().clone().into_parts();
-    let versioned = parts.path_and_query.as_ref().map(|path| match path.query() {
-        Some(query) if path.path().ends_with("/images/create") => {
-            let split = |pair: &str| {
-                if pair.starts_with("changes=") { pair.replace("%0A", "&changes=") } else { pair.to_owned() }
-            };
-            format!("/v{version}{}?{}", path.path(), query.split('&').map(split).collect::<Vec<_>>().join("&"))
-        }
-        _ => format!("/v{version}{path}"),
-    });
-    parts.path_and_query = versioned.and_then(|path| path.parse().ok());
+    parts.path_and_query = format!("{path}?{query}").parse().ok();
     if let Ok(uri) = Uri::from_parts(parts) {
         *request.uri_mut() = uri;
-    }
-    if let Some(login) = request.headers_mut().get_mut(LOGIN) {
-        let url_safe = login.as_bytes().iter().map(|byte| match byte {
-            b'+' => b'-',
-            b'/' => b'_',
-            other => *other,
-        });
-        if let Ok(mut written) = HeaderValue::from_bytes(&url_safe.collect::<Vec<u8>>()) {
-            written.set_sensitive(true);
-            *login = written;
-        }
     }
     request
 }
@@ -113,7 +95,7 @@ pub(crate) async fn inspect(
 /// # Errors
 /// The engine's.
 pub(crate) async fn inspect_image(docker: &Docker, name: &str) -> Result<ImageInspect, Error> {
-    read_image(docker.inspect_image(name).await)
+    read_image(docker.inspect_image(name, None::<InspectImageOptions>).await)
 }
 
 /// containerd's store can report an image whose `RootFS` has no type, which bollard refuses. The agent doesn't need that field.
@@ -129,11 +111,25 @@ fn read_image(answer: Result<ImageInspect, Error>) -> Result<ImageInspect, Error
 /// # Errors
 /// The engine's.
 pub(crate) async fn list(docker: &Docker, options: ListContainersOptions) -> Result<Vec<ContainerSummary>, Error> {
-    read(docker.list_containers(Some(options)).await)
+    let all: Vec<ContainerSummary> = read(docker.list_containers(Some(options)).await)?;
+    Ok(all.into_iter().map(summarized).collect())
 }
 
-/// With Docker's names of limits, by which a container can be made again: Podman tells the kernel's.
+/// With Docker's state: a container of Podman's is `stopped` for a moment before it has `exited`.
+fn summarized(mut seen: ContainerSummary) -> ContainerSummary {
+    if seen.state == Some(ContainerSummaryStateEnum::STOPPED) {
+        seen.state = Some(ContainerSummaryStateEnum::EXITED);
+    }
+    seen
+}
+
+/// With Docker's state, and with Docker's names of limits, by which a container can be made again: Podman tells the kernel's.
 fn named(mut seen: ContainerInspectResponse) -> ContainerInspectResponse {
+    if let Some(state) = &mut seen.state
+        && state.status == Some(ContainerStateStatusEnum::STOPPED)
+    {
+        state.status = Some(ContainerStateStatusEnum::EXITED);
+    }
     let limits = seen.host_config.as_mut().and_then(|host| host.ulimits.as_mut());
     for name in limits.into_iter().flatten().filter_map(|limit| limit.name.as_mut()) {
         *name = name.trim_start_matches("RLIMIT_").to_ascii_lowercase();
@@ -166,10 +162,9 @@ mod tests {
     use bollard::models::{
         ContainerInspectResponse, ContainerStateStatusEnum, ContainerSummary, ContainerSummaryStateEnum,
     };
-    use bollard::{BollardRequest, ClientVersion};
     use serde::de::DeserializeOwned;
 
-    use super::{named, prepare, read};
+    use super::{named, read, split_changes, summarized};
 
     #[test]
     fn an_image_without_a_root_file_system_is_read() {
@@ -181,17 +176,11 @@ mod tests {
     }
 
     #[test]
-    fn requests_name_the_version_and_logins_are_url_safe() {
-        let version = ClientVersion { major_version: 1, minor_version: 41 };
-        let request = |login: &str| {
-            let built = hyper::Request::post("unix://2f73/images/create?fromImage=a%2Fb&changes=A%0AB")
-                .header("X-Registry-Auth", login);
-            let request: BollardRequest = built.body(bollard::body_full("".into())).unwrap();
-            prepare(request, &version)
-        };
-        let prepared = request("a+b/c==");
-        assert_eq!(prepared.uri(), "unix://2f73/v1.41/images/create?fromImage=a%2Fb&changes=A&changes=B");
-        assert_eq!(prepared.headers()["x-registry-auth"], "a-b_c==");
+    fn an_imports_changes_are_parameters_of_their_own() {
+        let sent = |uri: &str| split_changes(hyper::Request::post(uri).body(bollard::body_full("".into())).unwrap());
+        let import = sent("unix://2f73/v1.41/images/create?fromImage=a%2Fb&changes=A%0AB");
+        assert_eq!(import.uri(), "unix://2f73/v1.41/images/create?fromImage=a%2Fb&changes=A&changes=B");
+        assert_eq!(sent("unix://2f73/v1.41/commit?changes=A%0AB").uri(), "unix://2f73/v1.41/commit?changes=A%0AB");
     }
 
     /// An answer as bollard hands it over that can't read it.
@@ -203,20 +192,21 @@ mod tests {
     /// For a moment after its end a container of Podman's is `stopped`, before it has `exited`.
     #[test]
     fn podmans_words_are_read_as_dockers() {
-        let seen: ContainerInspectResponse =
-            answer(r#"{"Id": "x", "State": {"Status": "stopped", "ExitCode": 4}}"#).unwrap();
-        let state = seen.state.unwrap();
+        let stopped = r#"{"Id": "x", "State": {"Status": "stopped", "ExitCode": 4}}"#;
+        let state = named(serde_json::from_str(stopped).unwrap()).state.unwrap();
         assert_eq!((state.status, state.exit_code), (Some(ContainerStateStatusEnum::EXITED), Some(4)));
+        let seen: ContainerInspectResponse = answer(r#"{"State": {"Status": "configured"}}"#).unwrap();
+        assert_eq!(seen.state.unwrap().status, Some(ContainerStateStatusEnum::CREATED));
         let limits = r#"{"HostConfig": {"Ulimits": [{"Name": "RLIMIT_NOFILE"}, {"Name": "nproc"}]}}"#;
         let limits = named(serde_json::from_str(limits).unwrap()).host_config.unwrap().ulimits.unwrap();
         assert_eq!(limits.into_iter().filter_map(|limit| limit.name).collect::<Vec<_>>(), ["nofile", "nproc"]);
         let listed: Vec<ContainerSummary> = answer(
-            r#"[{"Id": "x", "State": "stopped"}, {"Id": "y", "State": "running", "Labels": {"State": "stopped"}}]"#,
+            r#"[{"Id": "x", "State": "stopped"}, {"Id": "y", "State": "initialized", "Labels": {"State": "unknown"}}]"#,
         )
         .unwrap();
-        let states: Vec<_> = listed.iter().filter_map(|one| one.state).collect();
-        assert_eq!(states, [ContainerSummaryStateEnum::EXITED, ContainerSummaryStateEnum::RUNNING]);
-        assert_eq!(listed[1].labels.as_ref().unwrap()["State"], "stopped");
+        let states: Vec<_> = listed.iter().cloned().filter_map(|one| summarized(one).state).collect();
+        assert_eq!(states, [ContainerSummaryStateEnum::EXITED, ContainerSummaryStateEnum::CREATED]);
+        assert_eq!(listed[1].labels.as_ref().unwrap()["State"], "unknown");
         let odd = answer::<ContainerInspectResponse>(r#"{"State": {"Status": "asleep"}}"#);
         assert!(matches!(odd, Err(Error::JsonDataError { .. })));
     }

@@ -1,8 +1,8 @@
 //! A command in a container: Docker's exec, with what its client does for a terminal, and an end for commands whose
 //! session is gone (Docker leaves them running for ever).
 //!
-//! bollard makes and inspects it. The connection that carries its bytes is opened here: bollard takes the bytes 0, 1 and 2
-//! at the begin of a terminal's output for a header.
+//! bollard makes and inspects it. The connection that carries its bytes is opened here: bollard relies on the engine's content
+//! type to tell frames from a terminal's output, while the agent knows which it has asked for.
 
 use std::io;
 use std::pin::Pin;

@@ -40,11 +40,11 @@ pub(crate) fn of_machine(error: RuntimeError) -> RuntimeError {
     RuntimeError { message: LocalCause::Machine.mark(&error.message), ..error }
 }
 
-pub(crate) fn gone_is_fine(result: Result<(), bollard::errors::Error>) -> Result<(), RuntimeError> {
+pub(crate) fn gone_is_fine<T>(result: Result<T, bollard::errors::Error>) -> Result<(), RuntimeError> {
     use bollard::errors::Error as Docker;
     match result {
         // 409: its removal is under way already.
-        Ok(()) | Err(Docker::DockerResponseServerError { status_code: 404 | 409, .. }) => Ok(()),
+        Ok(_) | Err(Docker::DockerResponseServerError { status_code: 404 | 409, .. }) => Ok(()),
         Err(error) => Err(self::error(&error)),
     }
 }

@@ -375,7 +375,7 @@ impl DockerRuntime {
                 self.remove_known(runtime_id).await?;
                 Err(RuntimeError { kind: FailureKind::NotFound, message: LOST.to_owned() })
             }
-            started => started,
+            started => started.map(drop),
         }
     }
 

@@ -3,6 +3,7 @@
 //! nothing, so a task that shares its processes gets Docker's init before it.
 
 use bollard::Docker;
+use bollard::query_parameters::InspectImageOptions;
 use drydock_engine::{FailureKind, RuntimeError};
 use tokio::sync::Mutex;
 
@@ -33,7 +34,7 @@ const IMPORTS_MAX: usize = 3;
 /// of this process take turns, and a failure counts only if no other agent has made the image in the meantime.
 pub(crate) async fn ensure(docker: &Docker) -> Result<String, RuntimeError> {
     static TURN: Mutex<()> = Mutex::const_new(());
-    let is_there = || async { docker.inspect_image(IMAGE).await.is_ok() };
+    let is_there = || async { docker.inspect_image(IMAGE, None::<InspectImageOptions>).await.is_ok() };
     if is_there().await {
         return Ok(IMAGE.to_owned());
     }

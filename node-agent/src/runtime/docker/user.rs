@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use bollard::Docker;
+use bollard::query_parameters::InspectImageOptions;
 
 use crate::runtime::docker::{connect, context, login_relay};
 
@@ -21,5 +22,5 @@ pub fn logins() -> Option<PathBuf> {
 
 /// Whether the engine has the image.
 pub async fn is_there(docker: &Docker, image: &str) -> bool {
-    docker.inspect_image(image).await.is_ok()
+    docker.inspect_image(image, None::<InspectImageOptions>).await.is_ok()
 }

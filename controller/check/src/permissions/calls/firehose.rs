@@ -81,7 +81,7 @@ fn uses(stream: &Value) -> Vec<Use<'_>> {
     // The plain S3 description repeats the extended one.
     for (_, destination) in entries(&stream["Destinations"][0]).filter(|(name, _)| *name != "S3DestinationDescription")
     {
-        let backup = Some(&destination["S3BackupDescription"]).filter(|_| destination["S3BackupMode"] == "Enabled");
+        let backup = (destination["S3BackupMode"] == "Enabled").then_some(&destination["S3BackupDescription"]);
         uses.extend(
             [destination, &destination["S3DestinationDescription"]].into_iter().chain(backup).filter_map(of_bucket),
         );

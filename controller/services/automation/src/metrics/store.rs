@@ -118,7 +118,7 @@ impl<'a> Name<'a> {
             region,
             account,
             namespace,
-            dimensions: dimensions.chunks_exact(2).map(|pair| (pair[0], pair[1])).collect(),
+            dimensions: dimensions.as_chunks::<2>().0.iter().map(|&[name, value]| (name, value)).collect(),
             metric,
         }
     }

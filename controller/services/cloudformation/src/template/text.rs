@@ -155,10 +155,10 @@ impl Builder<'_> {
             self.resource_lines.insert(name.to_owned(), line);
         }
         match (event, self.open.last_mut()) {
-            (Event::Alias(_) | Event::UnresolvedAlias(_), _) => {
+            (Event::Alias { .. } | Event::UnresolvedAlias { .. }, _) => {
                 return Err("YAML aliases are not allowed in CloudFormation templates.".to_owned());
             }
-            (Event::Scalar(name, ..), Some(Open { value: Value::Object(fields), key: key @ None, .. })) => {
+            (Event::Scalar { value: name, .. }, Some(Open { value: Value::Object(fields), key: key @ None, .. })) => {
                 if fields.contains_key(&*name) {
                     self.warnings
                         .push(format!("The key {name} appears twice, and its last value counts (line {line})."));
@@ -166,21 +166,21 @@ impl Builder<'_> {
                 *key = Some(name.into_owned());
             }
             (
-                Event::SequenceStart(..) | Event::MappingStart(..),
+                Event::SequenceStart { .. } | Event::MappingStart { .. },
                 Some(Open { value: Value::Object(_), key: None, .. }),
             ) => {
                 return Err("A key must be text. Put quotes around a value that starts with {{.".to_owned());
             }
-            (Event::Scalar(text, style, _, tag), _) => {
-                let value =
-                    if style == ScalarStyle::Plain && tag.is_none() { plain(&text) } else { Value::from(&*text) };
+            (Event::Scalar { value: text, style, tag, .. }, _) => {
+                let is_plain = matches!(style, ScalarStyle::Plain { .. });
+                let value = if is_plain && tag.is_none() { plain(&text) } else { Value::from(&*text) };
                 // The parser writes a missing value as a tilde.
-                let is_missing = style == ScalarStyle::Plain && value == "~";
+                let is_missing = is_plain && value == "~";
                 self.add(if is_missing { "".into() } else { value }, function(tag.as_deref()));
             }
-            (Event::SequenceStart(_, _, tag), _) => self.begin(json!([]), tag.as_deref())?,
-            (Event::MappingStart(_, _, tag), _) => self.begin(Members::new().into(), tag.as_deref())?,
-            (Event::SequenceEnd | Event::MappingEnd, _) => {
+            (Event::SequenceStart { tag, .. }, _) => self.begin(json!([]), tag.as_deref())?,
+            (Event::MappingStart { tag, .. }, _) => self.begin(Members::new().into(), tag.as_deref())?,
+            (Event::SequenceEnd { .. } | Event::MappingEnd { .. }, _) => {
                 if let Some(Open { value, function, .. }) = self.open.pop() {
                     self.add(value, function);
                 }
