@@ -41,17 +41,18 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
 
-/// The `drydock` program that the harness starts. It lies beside the test that runs, built by the same cargo run and in
+/// The `drydock` program that the harness starts. It lies above the test that runs, built by the same cargo run and in
 /// the same profile; `DRYDOCK_BIN` names another.
 #[must_use]
 pub fn binary() -> PathBuf {
     if let Some(given) = std::env::var_os("DRYDOCK_BIN") {
         return given.into();
     }
-    // target/<profile>/deps/<test> → target/<profile>/drydock-under-test
+    // Cargo puts programs into target/<profile>, but doesn't promise how far below that a test is.
+    const NAME: &str = "drydock-under-test";
     let test = std::env::current_exe().unwrap_or_default();
-    let profile = test.parent().and_then(Path::parent).unwrap_or(Path::new("."));
-    profile.join("drydock-under-test")
+    let found = test.ancestors().map(|folder| folder.join(NAME)).find(|program| program.is_file());
+    found.unwrap_or_else(|| Path::new(".").join(NAME))
 }
 
 /// The value of a variable that names a tool or an input of the calling test.

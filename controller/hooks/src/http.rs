@@ -85,7 +85,7 @@ pub(crate) async fn send(
     let (credentials, authority) = authority.rsplit_once('@').unwrap_or(("", authority));
     let target = uri.query().map_or_else(|| uri.path().to_owned(), |query| format!("{}?{query}", uri.path()));
     let request = Request::builder().method(method).uri(target).header(HOST, authority);
-    let mut request = headers.iter().fold(request, |request, (name, value)| request.header(*name, *value));
+    let mut request = headers.iter().fold(request, |request, (name, value)| request.header(*name, value.as_bytes()));
     if !credentials.is_empty() {
         let credentials: Vec<u8> = percent_decode_str(credentials).collect();
         request = request.header(AUTHORIZATION, format!("Basic {}", STANDARD.encode(credentials)));

@@ -85,7 +85,7 @@ fn signed(
     let lines = headers.iter().copied().chain(signed.headers());
     // hyper leaves out the length of an empty body, but S3 requires a length for every upload.
     let request = Request::builder().method(method).uri(path).header(CONTENT_LENGTH, body.len());
-    lines.fold(request, |request, (name, value)| request.header(name, value)).body(body.clone()).ok()
+    lines.fold(request, |request, (name, value)| request.header(name, value.as_bytes())).body(body.clone()).ok()
 }
 
 /// The message of a refusal in XML, or else the whole body.

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use serde::de::{Deserialize, DeserializeSeed, Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor};
+use serde_saphyr::budget::BudgetBreach;
 use serde_saphyr::{Location, Spanned};
 
 use super::DEPTH_MAX;
@@ -111,6 +112,13 @@ impl<'de> Visitor<'de> for Spelling<'_> {
 
 /// The library's text without what is said already (the place) and what nobody who wrote a file can set.
 fn message(error: &serde_saphyr::Error) -> String {
+    match error.budget_breach() {
+        Some(BudgetBreach::Nodes { .. }) => {
+            return format!("more than {NODES_MAX} values, including those repeated by aliases");
+        }
+        Some(BudgetBreach::Depth { .. }) => return format!("more than {DEPTH_MAX} levels"),
+        _ => {}
+    }
     let text = error.without_snippet().to_string();
     let text = text.strip_prefix("error: ").unwrap_or(&text);
     let text = text.split_once(" at line ").map_or(text, |(before, _)| before);
@@ -118,9 +126,6 @@ fn message(error: &serde_saphyr::Error) -> String {
         Some((place, rest)) if place.starts_with("line ") => rest,
         _ => text,
     };
-    if text.starts_with("budget breached: Nodes") {
-        return format!("more than {NODES_MAX} values, including those repeated by aliases");
-    }
     let advice = [", set DuplicateKeyPolicy", "; use from_str"].iter().filter_map(|advice| text.find(advice)).min();
     text[..advice.unwrap_or(text.len())].trim().to_owned()
 }

@@ -130,7 +130,7 @@ impl Fetch<'_> {
     }
 
     fn reply(&self) -> Reply {
-        let parsed = |(name, value): (&String, &String)| Some((name.parse().ok()?, value.parse().ok()?));
+        let parsed = |(name, value): (&String, &String)| Some((name.parse().ok()?, value.as_bytes().try_into().ok()?));
         let headers: HeaderMap = self.request.headers.iter().filter_map(parsed).collect();
         let cors = cors_headers(&self.query, &self.bucket.name, &self.request.method, &headers);
         // S3 reads a plus in a key as a space.

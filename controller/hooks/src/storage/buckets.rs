@@ -43,7 +43,7 @@ pub fn cors_headers(query: &Query<'_>, bucket: &str, method: &str, request: &Hea
         ("access-control-max-age", rule.max_age_seconds.map_or_else(String::new, |seconds| seconds.to_string())),
         ("vary", "Origin, Access-Control-Request-Headers, Access-Control-Request-Method".to_owned()),
     ] {
-        if let Some(value) = HeaderValue::try_from(value).ok().filter(|value| !value.is_empty()) {
+        if let Some(value) = HeaderValue::from_bytes(value.as_bytes()).ok().filter(|value| !value.is_empty()) {
             headers.insert(name, value);
         }
     }

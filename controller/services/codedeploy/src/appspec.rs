@@ -106,12 +106,12 @@ fn read(text: &str) -> Result<(ecs::CreateTaskSetRequest, Vec<CodeDeployHook>), 
         budget: serde_saphyr::budget! { max_depth: DEPTH_MAX, max_nodes: NODES_MAX, max_total_scalar_bytes: EXPANDED_BYTES_MAX },
     };
     let Document(whole) = serde_saphyr::from_str_with_options(text, options).map_err(|error| {
-        match error.without_snippet().to_string() {
-            why if why.contains("budget breached") => invalid(Gap, format!(
+        match error.budget_breach() {
+            Some(_) => invalid(Gap, format!(
                 "The AppSpec is too large: with its aliases, it can have {EXPANDED_BYTES_MAX} bytes and {NODES_MAX} values in \
                  {DEPTH_MAX} levels"
             )),
-            why => invalid(Aws, format!("The AppSpec is neither JSON nor YAML: {why}")),
+            None => invalid(Aws, format!("The AppSpec is neither JSON nor YAML: {}", error.without_snippet())),
         }
     })?;
     let [_, resources, hooks] = members(&whole, "the AppSpec", ["version", "Resources", "Hooks"])?;

@@ -298,7 +298,9 @@ impl Failure {
         for (name, value) in headers {
             if name == ":status" {
                 *response.status_mut() = value.parse().unwrap_or(status);
-            } else if let (Ok(name), Ok(value)) = (HeaderName::try_from(name), HeaderValue::try_from(value)) {
+            } else if let (Ok(name), Ok(value)) =
+                (HeaderName::try_from(name), HeaderValue::from_bytes(value.as_bytes()))
+            {
                 response.headers_mut().insert(name, value);
             }
         }

@@ -51,7 +51,7 @@ mod tests {
 
     fn parse(value: &str) -> Option<Duration> {
         let mut headers = HeaderMap::new();
-        headers.insert("grpc-timeout", value.parse().unwrap());
+        headers.insert("grpc-timeout", value.as_bytes().try_into().unwrap());
         timeout_of(&headers)
     }
 

@@ -282,7 +282,7 @@ impl<L> Routes<L> {
 fn answer_headers(attributes: &Attributes<'_>) -> Vec<(HeaderName, HeaderValue)> {
     let pairs = attributes.between("routing.http.response.", ".header_value");
     let header = |(name, value): (&str, &str)| {
-        Some((HeaderName::try_from(name.replace('_', "-")).ok()?, HeaderValue::try_from(value).ok()?))
+        Some((HeaderName::try_from(name.replace('_', "-")).ok()?, HeaderValue::from_bytes(value.as_bytes()).ok()?))
     };
     pairs.filter_map(header).collect()
 }

@@ -129,10 +129,12 @@ fn a_listener_has_headers_for_all_answers() {
     table.load_balancers[0].listeners[0].attributes = vec![
         attribute("routing.http.response.x_frame_options.header_value", "DENY"),
         attribute("routing.http.response.access_control_max_age.header_value", ""),
+        attribute("routing.http.response.content_security_policy.header_value", "img-src café.example"),
     ];
     let mut answer = Ask::new("GET /", &["x-frame-options: SAMEORIGIN", "age: 5"]).headers;
     World::new(&table).listener().set_headers(&mut answer);
-    assert_eq!((answer.len(), answer["x-frame-options"].as_bytes()), (2, &b"DENY"[..]));
+    assert_eq!((answer.len(), answer["x-frame-options"].as_bytes()), (3, &b"DENY"[..]));
+    assert_eq!(answer["content-security-policy"].as_bytes(), "img-src café.example".as_bytes());
 }
 
 #[test]

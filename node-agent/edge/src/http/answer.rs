@@ -46,7 +46,7 @@ pub(crate) fn redirect<L>(
 ) -> Response<Downward> {
     let mut answer = own(listener, status, HTML, refusal::page(status).into(), record);
     // Bytes of the request that a header can't hold have been percent-encoded.
-    if let Ok(to) = HeaderValue::try_from(to) {
+    if let Ok(to) = HeaderValue::from_bytes(to.as_bytes()) {
         answer.headers_mut().insert(LOCATION, to);
     }
     answer
@@ -54,7 +54,7 @@ pub(crate) fn redirect<L>(
 
 /// Always the same.
 pub(crate) fn fixed<L>(listener: &Listener<L>, fixed: &FixedResponse, record: Option<Record>) -> Response<Downward> {
-    let content_type = HeaderValue::try_from(&fixed.content_type).unwrap_or(HTML);
+    let content_type = HeaderValue::from_bytes(fixed.content_type.as_bytes()).unwrap_or(HTML);
     own(listener, fixed.status, content_type, fixed.body.clone().into(), record)
 }
 

@@ -104,7 +104,9 @@ impl RegistryRequest<'_> {
 }
 
 fn answered(status: StatusCode, headers: impl IntoIterator<Item = (&'static str, String)>, body: Body) -> Response {
-    let named = |(name, value)| Some((HeaderName::from_static(name), HeaderValue::try_from(value).ok()?));
+    let named = |(name, value): (_, String)| {
+        Some((HeaderName::from_static(name), HeaderValue::from_bytes(value.as_bytes()).ok()?))
+    };
     let mut response = (status, body).into_response();
     response.headers_mut().extend(headers.into_iter().filter_map(named));
     response

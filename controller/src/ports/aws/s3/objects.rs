@@ -137,8 +137,9 @@ pub(super) async fn give(call: &Call<'_>) -> Result<Response, Failure> {
         false => Body::empty(),
     });
     *response.status_mut() = status;
-    let named =
-        |(name, value): (String, String)| Some((HeaderName::try_from(name).ok()?, HeaderValue::try_from(value).ok()?));
+    let named = |(name, value): (String, String)| {
+        Some((HeaderName::try_from(name).ok()?, HeaderValue::from_bytes(value.as_bytes()).ok()?))
+    };
     response.headers_mut().extend(call.written(&object)?.headers.into_iter().filter_map(named));
     // A page among the objects would have this port's origin, and with it a say in everything.
     response.headers_mut().insert("content-security-policy", HeaderValue::from_static("sandbox"));

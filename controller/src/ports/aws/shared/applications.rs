@@ -110,7 +110,7 @@ pub(in super::super) async fn respond(
         Some(target) => route.is_by_path.then(|| entry.url(&Reader::Remote(route.authority.clone())) + target),
         None => directory.translate(url, &shared.reader(&route.authority)),
     });
-    if let Some(url) = translated.and_then(|url| HeaderValue::try_from(url).ok()) {
+    if let Some(url) = translated.and_then(|url| HeaderValue::from_bytes(url.as_bytes()).ok()) {
         response.headers_mut().insert(header::LOCATION, url);
     }
     if route.is_by_path {

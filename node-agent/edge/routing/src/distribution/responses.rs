@@ -52,7 +52,7 @@ pub fn refusal(status: StatusCode, reason: &str) -> Response<Bytes> {
 }
 
 fn set(headers: &mut HeaderMap, name: HeaderName, text: &str) {
-    if let Some(value) = HeaderValue::try_from(text).ok().filter(|value| !value.is_empty()) {
+    if let Some(value) = HeaderValue::from_bytes(text.as_bytes()).ok().filter(|value| !value.is_empty()) {
         headers.insert(name, value);
     }
 }
@@ -79,7 +79,7 @@ impl Visit<'_> {
             if self.forwards_cookies() {
                 for cookie in cookies.iter_mut() {
                     let local = cookie.to_str().ok().and_then(|cookie| self.viewer.local_cookie(cookie));
-                    if let Some(local) = local.and_then(|local| HeaderValue::try_from(local).ok()) {
+                    if let Some(local) = local.and_then(|local| HeaderValue::from_bytes(local.as_bytes()).ok()) {
                         *cookie = local;
                     }
                 }

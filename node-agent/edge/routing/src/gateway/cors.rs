@@ -17,7 +17,9 @@ fn allows(list: &[String], item: &[u8]) -> bool {
 }
 
 fn set(headers: &mut HeaderMap, name: HeaderName, text: String) {
-    headers.extend(HeaderValue::try_from(text).ok().filter(|value| !value.is_empty()).map(|value| (name, value)));
+    headers.extend(
+        HeaderValue::from_bytes(text.as_bytes()).ok().filter(|value| !value.is_empty()).map(|value| (name, value)),
+    );
 }
 
 /// Adds the headers that every response to an allowed origin has. Returns whether the origin is allowed.

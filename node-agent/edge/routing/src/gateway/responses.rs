@@ -87,7 +87,7 @@ impl Call<'_> {
     pub fn mocked(mock: &GatewayMock) -> Response<Bytes> {
         let mut response = json_response(mock.status, mock.body.clone().into());
         for (name, value) in &mock.headers {
-            if let (Ok(name), Ok(value)) = (HeaderName::try_from(name), HeaderValue::try_from(value)) {
+            if let (Ok(name), Ok(value)) = (HeaderName::try_from(name), HeaderValue::from_bytes(value.as_bytes())) {
                 response.headers_mut().insert(name, value);
             }
         }

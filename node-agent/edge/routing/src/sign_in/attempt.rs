@@ -63,8 +63,10 @@ impl Site {
 }
 
 fn redirect(location: &str, cookies: Vec<HeaderValue>) -> Option<Response<Bytes>> {
-    let response =
-        Response::builder().status(StatusCode::FOUND).header(LOCATION, location).header(CACHE_CONTROL, "no-store");
+    let response = Response::builder()
+        .status(StatusCode::FOUND)
+        .header(LOCATION, location.as_bytes())
+        .header(CACHE_CONTROL, "no-store");
     cookies.into_iter().fold(response, |response, cookie| response.header(SET_COOKIE, cookie)).body(Bytes::new()).ok()
 }
 

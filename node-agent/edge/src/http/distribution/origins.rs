@@ -165,8 +165,9 @@ async fn ask_bucket(
         Response::new(Downward { what: What::Object(Box::new(Object { parts, remaining })), record: None, busy: None });
     *response.status_mut() =
         u16::try_from(head.status).ok().and_then(|status| status.try_into().ok()).ok_or_else(unavailable)?;
-    let header =
-        |(name, value): (String, String)| Some((HeaderName::try_from(name).ok()?, HeaderValue::try_from(value).ok()?));
+    let header = |(name, value): (String, String)| {
+        Some((HeaderName::try_from(name).ok()?, HeaderValue::from_bytes(value.as_bytes()).ok()?))
+    };
     response.headers_mut().extend(head.headers.into_iter().filter_map(header));
     Ok(response)
 }
