@@ -357,9 +357,6 @@ fn a_bomb_of_aliases_is_refused() {
     assert!(error.contains("malformed YAML: more than 100000 values"), "{error}");
     let deep = format!("family: {}", "[".repeat(10_000));
     assert!(read("deep.yaml", &deep, TASK_DEFINITION).is_err());
-    let nested = format!("family:\n{}x", "- ".repeat(200));
-    let error = read("nested.yaml", &nested, TASK_DEFINITION).expect_err("too deep");
-    assert!(error.contains("malformed YAML: more than") && error.contains(" levels"), "{error}");
 }
 
 #[test]

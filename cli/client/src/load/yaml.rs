@@ -222,7 +222,13 @@ impl<'de> Visitor<'de> for ValueVisitor {
 
 #[cfg(test)]
 mod tests {
-    use super::{Value, parse_verbatim};
+    use super::{Value, parse, parse_verbatim};
+
+    #[test]
+    fn the_limit_on_levels_is_named() {
+        let complaint = format!("{:?}", parse(&format!("{}x", "- ".repeat(200))).err());
+        assert!(complaint.contains("malformed YAML: more than 64 levels"), "{complaint}");
+    }
 
     #[test]
     fn an_integer_beyond_64_bits_keeps_its_digits() {

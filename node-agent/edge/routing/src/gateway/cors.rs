@@ -18,7 +18,7 @@ fn allows(list: &[String], item: &[u8]) -> bool {
 
 fn set(headers: &mut HeaderMap, name: HeaderName, text: String) {
     headers.extend(
-        HeaderValue::from_bytes(text.as_bytes()).ok().filter(|value| !value.is_empty()).map(|value| (name, value)),
+        HeaderValue::try_from(text.into_bytes()).ok().filter(|value| !value.is_empty()).map(|value| (name, value)),
     );
 }
 
