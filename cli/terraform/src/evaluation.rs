@@ -399,7 +399,11 @@ fn drops_nulls(each: &For) -> bool {
 }
 
 fn decoded(function: &str, text: &str) -> Option<Value> {
-    if function == "jsondecode" { serde_json::from_str(text).ok() } else { serde_saphyr::from_str(text).ok() }
+    if function == "jsondecode" {
+        serde_json::from_str(text).ok()
+    } else {
+        drydock_yaml::read(text, drydock_yaml::Options::default()).ok()
+    }
 }
 
 /// The result of `try`.

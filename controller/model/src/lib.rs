@@ -17,7 +17,6 @@ pub mod capacity;
 pub mod cidr;
 pub mod constraints;
 pub mod deployment;
-pub mod document;
 pub mod doubts;
 pub mod ebs;
 pub mod error;

@@ -111,7 +111,8 @@ const TABLE: &[Row] = &[
         others: Some(&["base64", "prost", "serde", "serde_json"]),
         never: OUTSIDE,
     },
-    Row { krate: SERVICE, ours: &["drydock-kit"], others: Some(OF_SERVICES), never: OUTSIDE },
+    Row { krate: "drydock-yaml", ours: &[], others: Some(&["serde", "serde-saphyr", "serde_json"]), never: OUTSIDE },
+    Row { krate: SERVICE, ours: &["drydock-kit", "drydock-yaml"], others: Some(OF_SERVICES), never: OUTSIDE },
     Row { krate: "drydock-services", ours: &[SERVICE], others: Some(&[]), never: OUTSIDE },
     Row {
         krate: "drydock-requests",

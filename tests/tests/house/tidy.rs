@@ -25,6 +25,7 @@ const PURE: &[&str] = &[
     "controller/requests",
     "controller/check",
     "controller/insights",
+    "controller/yaml",
     "controller/words",
     "controller/dashboard",
     "node-agent/engine",

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use drydock_yaml::with_texts_quoted;
 use serde::de::{Deserialize, DeserializeSeed, Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde_saphyr::budget::BudgetBreach;
 use serde_saphyr::{Location, Spanned};
@@ -20,7 +21,7 @@ const NODES_MAX: usize = 100_000;
 /// The first fault: syntax, a name given twice in one object, more than [`DEPTH_MAX`] levels, several documents, or
 /// aliases that unfold to more than 100,000 values.
 pub fn parse(text: &str) -> Result<Node, Complaint> {
-    serde_saphyr::from_str_with_options::<Node>(text, options()).map_err(|error| malformed(&error))
+    serde_saphyr::from_str_with_options::<Node>(&with_texts_quoted(text), options()).map_err(|error| malformed(&error))
 }
 
 /// As [`parse`], but a value that would lose its spelling, such as the version `1.10` or the account `012345678901`, is a string. Below
@@ -29,6 +30,7 @@ pub fn parse(text: &str) -> Result<Node, Complaint> {
 /// # Errors
 /// As [`parse`].
 pub fn parse_verbatim(text: &str, typed_key: &str) -> Result<Node, Complaint> {
+    let text = &with_texts_quoted(text);
     let mut options = options();
     // A commit's id such as `12e4567` looks like a number that overflows.
     options.non_finite_float_policy = serde_saphyr::NonFiniteFloatPolicy::PassThrough;
@@ -228,6 +230,12 @@ mod tests {
     fn the_limit_on_levels_is_named() {
         let complaint = format!("{:?}", parse(&format!("{}x", "- ".repeat(200))).err());
         assert!(complaint.contains("malformed YAML: more than 64 levels"), "{complaint}");
+    }
+
+    #[test]
+    fn a_long_hexadecimal_key_is_text() {
+        let key = "0xFFFFFFFFFFFFFFFFFF";
+        assert!(matches!(parse(key).map(|root| root.value), Ok(Value::Text(text)) if text == key));
     }
 
     #[test]

@@ -80,7 +80,11 @@ impl Setting {
         if let Some((name, advice)) = SELECTORS.iter().find(|(name, _)| *name == field.name) {
             return Err(format!("{name} isn't a setting: {advice}"));
         }
-        let value = if field.is_text { Some(json!(text)) } else { serde_saphyr::from_str::<Value>(text).ok() };
+        let value = if field.is_text {
+            Some(json!(text))
+        } else {
+            drydock_yaml::read(text, drydock_yaml::Options::default()).ok()
+        };
         let value = value.filter(|value| !value.is_null());
         let value = value.ok_or_else(|| format!("{} needs a value in JSON or YAML", field.name))?;
         let setting = Self { scope: None, operation: field.operation, name: field.name.clone(), value };

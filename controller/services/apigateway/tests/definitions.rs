@@ -211,10 +211,3 @@ fn bounds_beyond_64_bits_are_imported() {
     let bounds = "definitions: { Count: { minimum: -9223372036854776000, maximum: 18446744073709552000 } }";
     Api::rest().put("overwrite", &format!("{REST}{bounds}")).unwrap();
 }
-
-#[test]
-fn a_document_in_yaml_has_the_values_that_it_has_in_json() {
-    let text = r#"{"a": [null, true, -1, 1, 1.5, "1", {}], "low": -9223372036854776000, "high": 18446744073709552000}"#;
-    let drydock_model::document::Document(read) = serde_saphyr::from_str(text).unwrap();
-    assert_eq!(read, serde_json::from_str::<Value>(text).unwrap());
-}

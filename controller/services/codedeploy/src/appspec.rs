@@ -5,7 +5,6 @@
 
 use drydock_kit::Origin::{self, Aws, Gap};
 use drydock_kit::{AwsError, refused};
-use drydock_model::document::Document;
 use drydock_proto::ecs;
 use prost::Message as _;
 use serde_json::Value;
@@ -105,7 +104,7 @@ fn read(text: &str) -> Result<(ecs::CreateTaskSetRequest, Vec<CodeDeployHook>), 
         with_snippet: false,
         budget: serde_saphyr::budget! { max_depth: DEPTH_MAX, max_nodes: NODES_MAX, max_total_scalar_bytes: EXPANDED_BYTES_MAX },
     };
-    let Document(whole) = serde_saphyr::from_str_with_options(text, options).map_err(|error| {
+    let whole = drydock_yaml::read(text, options).map_err(|error| {
         match error.budget_breach() {
             Some(_) => invalid(Gap, format!(
                 "The AppSpec is too large: with its aliases, it can have {EXPANDED_BYTES_MAX} bytes and {NODES_MAX} values in \

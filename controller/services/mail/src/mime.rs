@@ -1,5 +1,7 @@
 //! Reads a raw message with `mail-parser`. Pure.
 
+use std::collections::BTreeMap;
+
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use mail_parser::{AddressList, Mailbox, MessageParser, MessagePart, PartKind};
@@ -17,7 +19,10 @@ pub(crate) fn read(base64: &str, bytes_max: usize) -> Result<Outgoing, String> {
         return Err(format!("The message has more than {bytes_max} bytes."));
     }
     let message = MessageParser::default().parse(&bytes).ok_or("The raw message has no headers.")?;
-    let attachments = message.attachments().map(|part| Attachment {
+    // The library counts an image between a message's texts as a part of its body, but only texts are kept.
+    let media = message.text_body().filter(|part| !part.is_text());
+    let files: BTreeMap<_, _> = message.attachments().chain(media).map(|part| (part.id(), part)).collect();
+    let attachments = files.values().map(|part| Attachment {
         name: part.attachment_name().or(part.content_id()).unwrap_or("unnamed").to_owned(),
         bytes: part.decoded_len(),
     });

@@ -49,6 +49,20 @@ fn a_raw_message_is_decoded_and_keeps_only_the_names_of_its_files() {
 }
 
 #[test]
+fn an_image_is_listed_once_however_it_is_shown() {
+    let world = &mut crate::world();
+    for disposition in ["Content-Disposition: attachment\r\n", "Content-Disposition: inline\r\n", ""] {
+        let raw = format!(
+            "From: shop@shop.test\r\nTo: ann@shop.test\r\nSubject: s\r\nContent-Type: multipart/mixed; boundary=b\r\n\r\n\
+            --b\r\nContent-Type: text/plain\r\n\r\nhello\r\n\
+            --b\r\nContent-Type: image/png; name=logo.png\r\n{disposition}\r\n12345\r\n--b--\r\n"
+        );
+        let sent = done(world, "ses:SendRawEmail", json!({ "RawMessage": { "Data": STANDARD.encode(raw) } }));
+        assert_eq!(held(world, &sent)["attachments"], json!([{ "name": "logo.png", "bytes": 5 }]), "{disposition}");
+    }
+}
+
+#[test]
 fn a_message_that_ses_would_refuse_is_not_held() {
     let world = &mut crate::world();
     let with_recipients = |count: usize| {

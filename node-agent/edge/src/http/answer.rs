@@ -46,7 +46,7 @@ pub(crate) fn redirect<L>(
 ) -> Response<Downward> {
     let mut answer = own(listener, status, HTML, refusal::page(status).into(), record);
     // Bytes of the request that a header can't hold have been percent-encoded.
-    if let Ok(to) = HeaderValue::from_bytes(to.as_bytes()) {
+    if let Ok(to) = HeaderValue::try_from(to.into_bytes()) {
         answer.headers_mut().insert(LOCATION, to);
     }
     answer

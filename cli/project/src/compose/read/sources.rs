@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use drydock_model::document::Document;
+use drydock_yaml::Options;
 use serde_json::Value;
 
 use crate::compose::Source;
@@ -52,7 +52,7 @@ pub(super) fn all(source: &Source, project_folder: &Path) -> Vec<PathBuf> {
 
 fn document_in(file: &Path) -> Option<Value> {
     let bytes = std::fs::read(file).ok()?;
-    serde_saphyr::from_str(&drydock_model::text_file::decode(&bytes).ok()?).ok().map(|Document(root)| root)
+    drydock_yaml::read(&drydock_model::text_file::decode(&bytes).ok()?, Options::default()).ok()
 }
 
 /// Reads a path, an object with a `path`, or a list of these.

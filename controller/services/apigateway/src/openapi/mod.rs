@@ -13,7 +13,6 @@ use drydock_kit::resources::{entries, text};
 use drydock_kit::table::rows::set;
 use drydock_kit::table::{Extra, Members, Table};
 use drydock_kit::{AwsError, Model, Query, Registry};
-use drydock_model::document::Document;
 use serde_json::{Value, json};
 
 use crate::backends::{self, METHODS};
@@ -62,8 +61,7 @@ fn parse(body: &str) -> Result<Value, AwsError> {
         with_snippet: false,
         budget: serde_saphyr::budget! { max_depth: DEPTH_MAX, max_nodes: NODES_MAX, max_total_scalar_bytes: BODY_BYTES_MAX },
     };
-    serde_saphyr::from_str_with_options(body, options)
-        .map(|Document(root)| root)
+    drydock_yaml::read(body, options)
         .map_err(|error| invalid(Aws, format!("Invalid OpenAPI input: {:.256}", error.to_string())))
 }
 

@@ -6,7 +6,7 @@ use drydock_kit::table::rows::set;
 use drydock_kit::table::template::text;
 use drydock_kit::table::{Answered, Members, Records};
 use drydock_kit::{AwsError, Query, hex, refused};
-use drydock_model::document::Document;
+use drydock_yaml::Options;
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
@@ -21,9 +21,7 @@ fn parse(document: &Members) -> Result<Value, AwsError> {
     let parsed = match text(document, "DocumentFormat") {
         "TEXT" => Some(json!({})),
         "" | "JSON" => serde_json::from_str(content).ok(),
-        _ => serde_json::from_str(content)
-            .ok()
-            .or_else(|| serde_saphyr::from_str(content).ok().map(|Document(root)| root)),
+        _ => serde_json::from_str(content).ok().or_else(|| drydock_yaml::read(content, Options::default()).ok()),
     };
     parsed
         .filter(Value::is_object)

@@ -1,4 +1,4 @@
-//! A user's document as a JSON value, whichever format it was written in. Pure.
+//! Builds a JSON value from what the parser reports.
 
 use std::fmt;
 
@@ -8,8 +8,7 @@ use serde_json::{Map, Value};
 /// Reads as [`Value`] does, but rounds an integer that doesn't fit 64 bits, as JSON's parser would.
 ///
 /// YAML's parser reports such integers exactly, and [`Value`] refuses them. Generated OpenAPI definitions have them as bounds.
-#[derive(Debug)]
-pub struct Document(pub Value);
+pub(crate) struct Document(pub(crate) Value);
 
 impl<'de> Deserialize<'de> for Document {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {

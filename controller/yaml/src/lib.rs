@@ -1,0 +1,21 @@
+//! Reads users' YAML as JSON values. Pure.
+//!
+//! Stored documents are parsed whenever they are read, and users' files must keep working. So where the parser's versions disagree
+//! about a scalar, this crate decides what it means.
+
+mod document;
+mod texts;
+
+use serde_json::Value;
+pub use serde_saphyr::{Error, Options};
+
+use crate::document::Document;
+pub use crate::texts::with_texts_quoted;
+
+/// Reads one document.
+///
+/// # Errors
+/// The text is malformed, or exceeds the budget of the options.
+pub fn read(text: &str, options: Options) -> Result<Value, Error> {
+    serde_saphyr::from_str_with_options(&with_texts_quoted(text), options).map(|Document(root)| root)
+}
