@@ -3,6 +3,8 @@
 //! Stored documents are parsed whenever they are read, and users' files must keep working. So where the parser's versions disagree
 //! about a scalar, this crate decides what it means.
 
+#![forbid(unsafe_code)]
+
 mod document;
 mod texts;
 
