@@ -1,7 +1,7 @@
 //! Reads users' YAML as JSON values. Pure.
 //!
-//! Stored documents are parsed whenever they are read, and users' files must keep working. So where the parser's versions disagree
-//! about a scalar, this crate decides what it means.
+//! Stored documents are parsed whenever they are read, and users' files must keep working. The parser's versions disagree about
+//! integers beyond 64 bits and about the tag `!str`, so this crate decides what they mean.
 
 #![forbid(unsafe_code)]
 
@@ -19,5 +19,5 @@ pub use crate::texts::with_texts_quoted;
 /// # Errors
 /// The text is malformed, or exceeds the budget of the options.
 pub fn read(text: &str, options: Options) -> Result<Value, Error> {
-    serde_saphyr::from_str_with_options(&with_texts_quoted(text), options).map(|Document(root)| root)
+    serde_saphyr::from_str_with_options(&with_texts_quoted(text, &options), options).map(|Document(root)| root)
 }

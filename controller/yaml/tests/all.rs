@@ -37,6 +37,18 @@ fn only_the_tag_str_makes_text() {
 #[test]
 fn other_scalars_and_malformed_texts_are_left_alone() {
     for text in ["a: |\n  0x1FFFFFFFFFFFFFFFF\n", "a: b 0x1FFFFFFFFFFFFFFFF", "a: 0x1FFFFFFFFFFFFFFFF\nb: ["] {
-        assert_eq!(with_texts_quoted(text), text);
+        assert_eq!(with_texts_quoted(text, &Options::default()), text);
     }
+}
+
+#[test]
+fn the_scan_ends_where_the_parser_would_refuse_the_text() {
+    let options = serde_saphyr::options! { budget: serde_saphyr::budget! { max_nodes: 5 } };
+    let largest = "[!str 1, &a [], {}, *a]";
+    assert_eq!(with_texts_quoted(largest, &options), "[!str '1', &a [], {}, *a]");
+    assert_eq!(drydock_yaml::read(largest, options.clone()).unwrap(), json!(["1", [], {}, []]));
+
+    let too_large = "[!str 1, &a [], {}, *a, 2]";
+    assert_eq!(with_texts_quoted(too_large, &options), too_large);
+    assert!(drydock_yaml::read(too_large, options).unwrap_err().budget_breach().is_some());
 }

@@ -21,7 +21,8 @@ const NODES_MAX: usize = 100_000;
 /// The first fault: syntax, a name given twice in one object, more than [`DEPTH_MAX`] levels, several documents, or
 /// aliases that unfold to more than 100,000 values.
 pub fn parse(text: &str) -> Result<Node, Complaint> {
-    serde_saphyr::from_str_with_options::<Node>(&with_texts_quoted(text), options()).map_err(|error| malformed(&error))
+    let options = options();
+    serde_saphyr::from_str_with_options(&with_texts_quoted(text, &options), options).map_err(|error| malformed(&error))
 }
 
 /// As [`parse`], but a value that would lose its spelling, such as the version `1.10` or the account `012345678901`, is a string. Below
@@ -30,8 +31,8 @@ pub fn parse(text: &str) -> Result<Node, Complaint> {
 /// # Errors
 /// As [`parse`].
 pub fn parse_verbatim(text: &str, typed_key: &str) -> Result<Node, Complaint> {
-    let text = &with_texts_quoted(text);
     let mut options = options();
+    let text = &with_texts_quoted(text, &options);
     // A commit's id such as `12e4567` looks like a number that overflows.
     options.non_finite_float_policy = serde_saphyr::NonFiniteFloatPolicy::PassThrough;
     let mut root: Node =
