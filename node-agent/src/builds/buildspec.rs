@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use drydock_model::builds::Order;
+use drydock_yaml::with_texts_quoted;
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Deserializer};
 
@@ -105,7 +106,7 @@ impl Buildspec {
             with_snippet: false,
             budget: serde_saphyr::budget! { max_depth: 16, max_nodes: NODES_MAX, max_total_scalar_bytes: EXPANDED_BYTES_MAX },
         };
-        let own: Self = serde_saphyr::from_str_with_options(text, options)
+        let own: Self = serde_saphyr::from_str_with_options(&with_texts_quoted(text, &options), options)
             .map_err(|error| format!("The buildspec is not valid: {}", error.without_snippet()))?;
         if own.version != "0.2" {
             return Err("The buildspec needs `version: 0.2`.".to_owned());

@@ -168,6 +168,13 @@ async fn the_patterns_of_artifacts_select_their_files() {
     }
 }
 
+#[test]
+fn the_name_of_an_artifact_may_look_like_a_number() {
+    let digest = "0x52908400098527886E0F7030069857D2";
+    let spec = Buildspec::parse(&format!("version: 0.2\nartifacts: {{ files: [{digest}, !str 12] }}")).unwrap();
+    assert_eq!(spec.artifacts.files.all(), [digest, "12"]);
+}
+
 #[tokio::test]
 async fn the_log_names_an_artifact_that_is_replaced() {
     let buildspec = "version: 0.2\nphases: { build: { commands: [echo top >main.c] } }

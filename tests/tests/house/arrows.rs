@@ -209,7 +209,7 @@ const TABLE: &[Row] = &[
     },
     Row {
         krate: "drydock-node-agent",
-        ours: &["drydock-engine", "drydock-edge", "drydock-resolver"],
+        ours: &["drydock-engine", "drydock-edge", "drydock-resolver", "drydock-yaml"],
         others: None,
         never: &["raft", "raft-engine", "clap"],
     },
@@ -423,11 +423,11 @@ fn what_a_crate_never_knows_is_out_of_its_reach() {
 }
 
 #[test]
-fn the_controller_and_the_agent_meet_only_in_proto_policy_model_and_tls() {
+fn the_controller_and_the_agent_meet_only_in_proto_policy_model_tls_and_yaml() {
     let controller = allowed("drydock-controller");
     let agent = allowed("drydock-node-agent");
     let both: Vec<_> = controller.intersection(&agent).copied().collect();
-    assert_eq!(both, ["drydock-model", "drydock-policy", "drydock-proto", "drydock-tls"]);
+    assert_eq!(both, ["drydock-model", "drydock-policy", "drydock-proto", "drydock-tls", "drydock-yaml"]);
 }
 
 #[test]
