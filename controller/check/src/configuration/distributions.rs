@@ -2,6 +2,7 @@
 //! region examines all of them, and reports on its own load balancers and buckets.
 
 use drydock_kit::Premise;
+use drydock_model::published::split_authority;
 use drydock_proto::control::{FindingResource, Respect};
 use drydock_proto::edge::{CacheBehavior, RequestValues};
 use drydock_proto::elasticloadbalancingv2::{self as elb, Listener, LoadBalancerSchemeEnum, ProtocolEnum};
@@ -30,6 +31,13 @@ pub(super) const CERTIFICATE_ELSEWHERE: Rule = Rule {
     meaning: "A CloudFront distribution has a certificate that isn't in us-east-1.",
     consequence: Consequence::Refused,
     aws_errors: &["InvalidViewerCertificate"],
+};
+
+pub(super) const ORIGIN_NAME: Rule = Rule {
+    name: "origin-name",
+    meaning: "An origin of a CloudFront distribution has a URL or an ARN instead of a domain name.",
+    consequence: Consequence::Refused,
+    aws_errors: &["origin name cannot contain a colon"],
 };
 
 #[derive(Deserialize)]
@@ -73,6 +81,12 @@ pub(super) fn examine(account: &Account<'_>, report: &mut Report) -> Result<(), 
             &distribution.map_err(|reason| Unreadable::Malformed("cloudfront:GetDistribution".to_owned(), reason))?;
         if owns_distributions {
             examine_certificate(account, distribution, report);
+            for origin in &distribution.config.origins.items {
+                // Here, the host that a stack cuts out of an API's URL has a port, and may keep its scheme.
+                if !matches!(finder.destination(scope, origin), Destination::Gateway(_)) {
+                    examine_origin_name(account, distribution, origin, report);
+                }
+            }
         }
         let config = &distribution.config;
         for behavior in config.behaviors().filter(|_| config.enabled) {
@@ -113,6 +127,28 @@ fn examine_certificate(account: &Account<'_>, distribution: &Distribution, repor
                 .fix(format!("Create the certificate in {CERTIFICATE_REGION}.")),
         );
     }
+}
+
+fn examine_origin_name(account: &Account<'_>, distribution: &Distribution, origin: &Origin, report: &mut Report) {
+    let name = &origin.domain_name;
+    if !name.contains(':') || is_placeholder(name) || account.is_stand_in(name) {
+        return;
+    }
+    let resource = account.resource(TYPE, &distribution.id, "");
+    let cause = format!("The origin {} has a colon in its domain name {name}.", origin.id);
+    let draft = if has_form_of_local_url(name) {
+        let doubt = "A name with a port may come from a URL of Drydock, which has no port on AWS.";
+        ORIGIN_NAME.not_checked(resource, format!("{cause} {doubt}"))
+    } else {
+        ORIGIN_NAME.would_fail(resource, cause).symptom("CloudFront refuses the distribution.")
+    };
+    report.add(draft.fix("Give only the host's name. The protocol, the port and the path have fields of their own."));
+}
+
+/// Whether this is `host:port`, or such a URL with the `http://` that remains when a stack removes `https://`.
+fn has_form_of_local_url(name: &str) -> bool {
+    let authority = name.trim_start_matches("http://").split('/').next().unwrap_or(name);
+    matches!(split_authority(authority), (host, Some(_)) if !host.contains(':'))
 }
 
 impl Route<'_, '_> {

@@ -41,6 +41,7 @@ pub(crate) const RULES: &[&Rule] = &[
     &listeners::MIXED_PROTOCOLS,
     &distributions::BAD_ORIGIN,
     &distributions::CERTIFICATE_ELSEWHERE,
+    &distributions::ORIGIN_NAME,
     &services::ZONE_NOT_ENABLED,
     &services::HEALTH_CHECK_PORT,
     &services::SUBNET_TOO_SMALL,
