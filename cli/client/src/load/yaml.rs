@@ -11,8 +11,7 @@ use super::DEPTH_MAX;
 use super::complaint::Complaint;
 use super::tree::{Member, Node, Position, Value};
 
-/// Values of one file, with those that aliases repeat. Bounds the memory that nested aliases can ask for; a file of
-/// the size that is read at all has fewer.
+/// Values of one file, with those that aliases repeat. Bounds the memory that nested aliases can ask for.
 const NODES_MAX: usize = 100_000;
 
 /// Reads one YAML document. `yes`, `no`, `on` and `off` are strings, as YAML 1.2 says.

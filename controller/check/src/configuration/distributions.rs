@@ -135,14 +135,25 @@ fn examine_origin_name(account: &Account<'_>, distribution: &Distribution, origi
         return;
     }
     let resource = account.resource(TYPE, &distribution.id, "");
-    let cause = format!("The origin {} has a colon in its domain name {name}.", origin.id);
+    // A report shows an ARN as its resource's name, in which the reader would see no colon.
+    let (cause, fix) = if name.starts_with("arn:") {
+        (
+            format!("The origin {} has an ARN as its domain name.", origin.id),
+            "Give the resource's host, such as a load balancer's DNS name or a bucket's regional domain name.",
+        )
+    } else {
+        (
+            format!("The origin {} has a colon in its domain name {name}.", origin.id),
+            "Give only the host's name. The protocol, the port and the path have fields of their own.",
+        )
+    };
     let draft = if has_form_of_local_url(name) {
         let doubt = "A name with a port may come from a URL of Drydock, which has no port on AWS.";
         ORIGIN_NAME.not_checked(resource, format!("{cause} {doubt}"))
     } else {
         ORIGIN_NAME.would_fail(resource, cause).symptom("CloudFront refuses the distribution.")
     };
-    report.add(draft.fix("Give only the host's name. The protocol, the port and the path have fields of their own."));
+    report.add(draft.fix(fix));
 }
 
 /// Whether this is `host:port`, or such a URL with the `http://` that remains when a stack removes `https://`.
