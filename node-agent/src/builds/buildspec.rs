@@ -1,10 +1,12 @@
 //! Reads a buildspec of version 0.2.
 
 use std::collections::BTreeMap;
+use std::fmt;
 
 use drydock_model::builds::Order;
 use drydock_yaml::with_texts_quoted;
-use serde::de::IgnoredAny;
+use serde::de::value::SeqAccessDeserializer;
+use serde::de::{IgnoredAny, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 
 /// Values in a buildspec, and the bytes of its texts once aliases are expanded. A larger buildspec is refused.
@@ -78,25 +80,38 @@ pub(super) struct Artifacts {
     pub(super) secondary_artifacts: BTreeMap<String, Artifacts>,
 }
 
-#[derive(Debug, Deserialize)]
-#[serde(untagged)]
-pub(super) enum Patterns {
-    One(String),
-    Many(Vec<String>),
-}
-
-impl Default for Patterns {
-    fn default() -> Self {
-        Self::Many(Vec::new())
-    }
-}
+/// One pattern, or a list of them.
+#[derive(Debug, Default)]
+pub(super) struct Patterns(Vec<String>);
 
 impl Patterns {
     pub(super) fn all(&self) -> &[String] {
-        match self {
-            Self::One(pattern) => std::slice::from_ref(pattern),
-            Self::Many(patterns) => patterns,
-        }
+        &self.0
+    }
+}
+
+// An untagged enum would infer the type of each item, and refuse a name that has a tag or looks like a number.
+impl<'de> Deserialize<'de> for Patterns {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        from.deserialize_any(PatternsVisitor)
+    }
+}
+
+struct PatternsVisitor;
+
+impl<'de> Visitor<'de> for PatternsVisitor {
+    type Value = Patterns;
+
+    fn expecting(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        out.write_str("a pattern or a list of patterns")
+    }
+
+    fn visit_str<E>(self, pattern: &str) -> Result<Patterns, E> {
+        Ok(Patterns(vec![pattern.to_owned()]))
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, items: A) -> Result<Patterns, A::Error> {
+        Vec::deserialize(SeqAccessDeserializer::new(items)).map(Patterns)
     }
 }
 

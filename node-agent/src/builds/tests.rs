@@ -171,8 +171,11 @@ async fn the_patterns_of_artifacts_select_their_files() {
 #[test]
 fn the_name_of_an_artifact_may_look_like_a_number() {
     let digest = "0x52908400098527886E0F7030069857D2";
-    let spec = Buildspec::parse(&format!("version: 0.2\nartifacts: {{ files: [{digest}, !str 12] }}")).unwrap();
-    assert_eq!(spec.artifacts.files.all(), [digest, "12"]);
+    let list = format!("[{digest}, !str 12, 1.10]");
+    for (files, expected) in [(list.as_str(), &[digest, "12", "1.10"][..]), (digest, &[digest]), ("!str 12", &["12"])] {
+        let spec = Buildspec::parse(&format!("version: 0.2\nartifacts: {{ files: {files} }}")).unwrap();
+        assert_eq!(spec.artifacts.files.all(), expected);
+    }
 }
 
 #[tokio::test]
