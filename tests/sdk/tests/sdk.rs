@@ -28,7 +28,9 @@ struct Impatient;
 
 impl AsyncSleep for Impatient {
     fn sleep(&self, duration: Duration) -> Sleep {
-        let duration = if duration >= Duration::from_secs(5) { POLL } else { duration };
+        // A sleep beyond a waiter's whole time is the timeout for a response, and cutting it would fail a slow request.
+        let is_waiter = (Duration::from_secs(5)..=WAIT_MAX).contains(&duration);
+        let duration = if is_waiter { POLL } else { duration };
         Sleep::new(wait::for_load(duration))
     }
 }
@@ -43,7 +45,7 @@ impl Sdk {
     fn of(cluster: &Cluster) -> Self {
         let client = |address: &str| {
             let config = aws_sdk_ecs::Config::builder()
-                .behavior_version(BehaviorVersion::v2026_01_12())
+                .behavior_version(BehaviorVersion::latest())
                 .region(Region::new("us-east-1"))
                 .credentials_provider(Credentials::for_tests())
                 .http_client(aws_smithy_http_client::Builder::new().build_http())
