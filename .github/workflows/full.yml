@@ -34,7 +34,7 @@ jobs:
           - current-machines
           - current-data
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 180
     steps:
       - uses: actions/checkout@v4
         with:
