@@ -22,9 +22,10 @@ use crate::timer::ForDocument;
 /// the first release did something else: whatever is behind [`SCHEMA_ACCOUNTS`]. Since 5, there are [`Command::Call`] and documents.
 /// Since 6, more requests behave as on AWS: whatever is behind [`SCHEMA_STRICTER`]. Since 7, the state knows where applications' data is:
 /// whatever is behind [`SCHEMA_KEPT_DATA`]. Since 8, stores are shared fairly: whatever is behind [`SCHEMA_FAIR_STORES`].
+/// Since 9, credentials are sealed: whatever is behind [`SCHEMA_SEALED`].
 ///
 /// A release that adds a write to any service has a new schema.
-pub const SCHEMA: u32 = 8;
+pub const SCHEMA: u32 = 9;
 /// The first whose tasks have such ids.
 pub(crate) const SCHEMA_AGED_IDS: u32 = 2;
 /// The first whose rollbacks restore the whole revision, whose deadlines have room for the timeouts of containers, and whose
@@ -41,11 +42,13 @@ pub const SCHEMA_STRICTER: u32 = 6;
 pub const SCHEMA_KEPT_DATA: u32 = 7;
 /// The first that release 0.4.0 can't read. Retention counts running time, and the resource that fills a store pays for it.
 pub const SCHEMA_FAIR_STORES: u32 = 8;
+/// The first that release 0.5.0 can't read. Credentials are sealed before they enter the log.
+pub const SCHEMA_SEALED: u32 = 9;
 /// What the first release writes, and the highest that it reads.
 pub const SCHEMA_FIRST_RELEASE: u32 = 3;
 /// The schema of the latest release. Entries up to this schema must keep their effect, so a new or changed write needs a higher
 /// [`SCHEMA`].
-pub const SCHEMA_RELEASED: u32 = 7;
+pub const SCHEMA_RELEASED: u32 = 8;
 const _: () = assert!(SCHEMA_RELEASED <= SCHEMA);
 
 /// Largest encoded envelope, in bytes: a larger one is refused by [`crate::codec::encode`] before it is proposed. It is

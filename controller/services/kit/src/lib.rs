@@ -42,7 +42,9 @@ pub use drydock_model::ids::hex;
 pub use drydock_model::lineage::Lineage;
 pub use drydock_proto::control::ServiceProblem;
 pub use drydock_protocols::{Misfit, Model, Protocol};
-pub use drydock_state::command::{Call, SCHEMA_CALLS, SCHEMA_FAIR_STORES, SCHEMA_KEPT_DATA, SCHEMA_STRICTER};
+pub use drydock_state::command::{
+    Call, SCHEMA_CALLS, SCHEMA_FAIR_STORES, SCHEMA_KEPT_DATA, SCHEMA_SEALED, SCHEMA_STRICTER,
+};
 pub use drydock_state::query::{Query, Tagged, millis, timestamp};
 pub use drydock_state::services::{Integration, Reading, StreamConsumer};
 pub use drydock_state::timer::{Actor, Next, Refusal, Timed, Timer};
