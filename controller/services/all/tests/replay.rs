@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use drydock_kit::proto::recorded::WriteResourceRequest;
-use drydock_kit::{Handler, SCHEMA_KEPT_DATA, SCHEMA_STRICTER, table};
+use drydock_kit::{Handler, SCHEMA_FAIR_STORES, SCHEMA_KEPT_DATA, SCHEMA_STRICTER, table};
 use drydock_services::ALL;
 use drydock_state::services::Services as _;
 use drydock_state::{Command, Outcome, State, codec};
@@ -43,6 +43,9 @@ const UNRECORDED_IN_SCHEMA_7: &[(&str, &str)] = &[
     ("kms:ImportKeyMaterial", "record.py can't wrap key material"),
     ("rds:AdoptVolume", "it needs a database on Docker"),
 ];
+
+/// The same for schema 8.
+const UNRECORDED_IN_SCHEMA_8: &[(&str, &str)] = &[("/drydock.dynamodb/AttemptInReserve", "it needs a full store")];
 
 /// Replays a log, and returns the names of the commands that succeeded.
 fn replay(name: &str) -> BTreeSet<String> {
@@ -119,5 +122,16 @@ fn logs_of_the_fourth_release_replay_with_the_same_digests_and_have_its_new_writ
     let writes = &writes_in(SCHEMA_KEPT_DATA) - &writes_in(SCHEMA_STRICTER);
     let missing: Vec<&str> = writes.difference(&succeeded).map(String::as_str).collect();
     let excused: Vec<&str> = UNRECORDED_IN_SCHEMA_7.iter().map(|(name, _)| *name).collect();
+    assert_eq!(missing, excused, "of {} writes; a new write must name a later schema", writes.len());
+}
+
+#[test]
+fn logs_of_the_fifth_release_replay_with_the_same_digests_and_have_its_new_writes() {
+    let logs = ["calls", "stacks", "applications", "stores", "transcripts", "fronts"];
+    let succeeded: BTreeSet<String> = logs.into_iter().flat_map(|log| replay(&format!("57737d3c-{log}"))).collect();
+    assert!(succeeded.contains("SetClock"));
+    let writes = &writes_in(SCHEMA_FAIR_STORES) - &writes_in(SCHEMA_KEPT_DATA);
+    let missing: Vec<&str> = writes.difference(&succeeded).map(String::as_str).collect();
+    let excused: Vec<&str> = UNRECORDED_IN_SCHEMA_8.iter().map(|(name, _)| *name).collect();
     assert_eq!(missing, excused, "of {} writes; a new write must name a later schema", writes.len());
 }

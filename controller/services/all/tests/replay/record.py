@@ -142,7 +142,8 @@ class Recorder:
 
     def command(self, arguments: list[str]) -> None:
         line = [self.program, f"--endpoint=127.0.0.1:{self.api_port}", *arguments]
-        result = subprocess.run(line, cwd=REPOSITORY, input="not a secret", capture_output=True, text=True)
+        folder = REPOSITORY / self.names.get("folder", "")
+        result = subprocess.run(line, cwd=folder, input="not a secret", capture_output=True, text=True)
         assert result.returncode == 0, result.stderr
         self.names["output"] = result.stdout
 
