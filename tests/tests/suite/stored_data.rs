@@ -32,6 +32,7 @@ enum Release {
     Second,
     Third,
     Fourth,
+    Fifth,
 }
 
 impl Release {
@@ -41,6 +42,7 @@ impl Release {
             Self::Second => "1292517",
             Self::Third => "dccfcb3",
             Self::Fourth => "2459d48",
+            Self::Fifth => "57737d3c",
         }
     }
 
@@ -71,6 +73,11 @@ async fn data_of_the_third_release_opens() -> Result<()> {
 #[tokio::test(flavor = "multi_thread")]
 async fn data_of_the_fourth_release_opens() -> Result<()> {
     open(Release::Fourth).await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn data_of_the_fifth_release_opens() -> Result<()> {
+    open(Release::Fifth).await
 }
 
 async fn open(release: Release) -> Result<()> {
@@ -142,6 +149,14 @@ fn store(address: &str, release: Release, name: &str) -> Result<()> {
         let item = json!({ "id": { "S": name }, "sealed": { "B": sealed["CiphertextBlob"] } });
         call(address, DYNAMODB, "PutItem", &json!({ "TableName": name, "Item": item }))?;
     }
+    if release >= Release::Fifth {
+        call(address, KINESIS, "CreateStream", &json!({ "StreamName": name, "ShardCount": 1 }))?;
+        for (id, text) in bodies() {
+            let item = json!({ "id": { "S": id }, "text": { "S": text } });
+            call(address, DYNAMODB, "PutItem", &json!({ "TableName": name, "Item": item }))?;
+            call(address, KINESIS, "PutRecord", &json!({ "StreamName": name, "PartitionKey": id, "Data": text }))?;
+        }
+    }
     Ok(())
 }
 
@@ -170,7 +185,28 @@ fn expect(address: &str, release: Release, name: &str) -> Result<()> {
         let opened = call(address, KMS, "Decrypt", &json!({ "CiphertextBlob": item["Item"]["sealed"]["B"] }))?;
         assert_eq!(opened["Plaintext"], ENCODED);
     }
+    if release >= Release::Fifth {
+        expect_bodies(address, name)?;
+    }
     Ok(())
+}
+
+fn expect_bodies(address: &str, name: &str) -> Result<()> {
+    let start = json!({ "StreamName": name, "ShardId": "shardId-000000000000", "ShardIteratorType": "TRIM_HORIZON" });
+    let mut iterator = call(address, KINESIS, "GetShardIterator", &start)?["ShardIterator"].take();
+    for (id, text) in bodies() {
+        let item = call(address, DYNAMODB, "GetItem", &json!({ "TableName": name, "Key": { "id": { "S": id } } }))?;
+        ensure!(item["Item"]["text"]["S"] == text, "item {id} has changed");
+        let mut page = call(address, KINESIS, "GetRecords", &json!({ "ShardIterator": iterator, "Limit": 1 }))?;
+        ensure!(page["Records"][0]["Data"] == text, "record {id} has changed");
+        iterator = page["NextShardIterator"].take();
+    }
+    Ok(())
+}
+
+/// Ids with texts that are also base64. Together, they are large enough to move to `bodies.sqlite`.
+fn bodies() -> impl Iterator<Item = (String, String)> {
+    (0..6).map(|number| (number.to_string(), format!("{number:0>4}").repeat(80_000)))
 }
 
 fn expect_object(address: &str, name: &str) -> Result<()> {
@@ -190,6 +226,7 @@ const SSM: Service = ("ssm", "AmazonSSM");
 const SECRETS: Service = ("secretsmanager", "secretsmanager");
 const SQS: Service = ("sqs", "AmazonSQS");
 const DYNAMODB: Service = ("dynamodb", "DynamoDB_20120810");
+const KINESIS: Service = ("kinesis", "Kinesis_20131202");
 const KMS: Service = ("kms", "TrentService");
 
 fn call(address: &str, (name, target): Service, operation: &str, request: &Value) -> Result<Value> {
@@ -206,7 +243,7 @@ fn body(answer: Result<Answer>) -> Result<String> {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "report: writes the missing archives with the programs in DRYDOCK_TEST_RELEASED"]
 async fn record_the_data_of_new_releases() -> Result<()> {
-    for release in [Release::First, Release::Second, Release::Third, Release::Fourth] {
+    for release in [Release::First, Release::Second, Release::Third, Release::Fourth, Release::Fifth] {
         if !release.archive().exists() {
             record(release).await.with_context(|| release.commit())?;
             println!("Wrote {}", release.archive().display());
@@ -224,7 +261,7 @@ async fn record(release: Release) -> Result<()> {
     for name in COPIES {
         store(&address, release, name)?;
         Ecs { apis: cluster.apis()? }.stable(name).await?;
-        write_until_snapshot(&address, &cluster.controllers[0].data_dir)?;
+        write_until_snapshot(&address, release, &cluster.controllers[0].data_dir)?;
     }
 
     let mut archive = tar::Builder::new(GzEncoder::new(Vec::new(), Compression::best()));
@@ -244,13 +281,17 @@ async fn record(release: Release) -> Result<()> {
 }
 
 /// No release takes a snapshot on request. These writes fill the log quickly, leave little state, and compress well.
-fn write_until_snapshot(address: &str, data: &Path) -> Result<()> {
+fn write_until_snapshot(address: &str, release: Release, data: &Path) -> Result<()> {
     const WRITES_MAX: usize = 100_000;
     let tags: Value =
         (0..50).map(|number| json!({ "key": format!("{number:0>128}"), "value": "0".repeat(256) })).collect();
     let request =
         json!({ "resourceArn": format!("arn:aws:ecs:us-east-1:000000000000:cluster/{CLUSTER}"), "tags": tags });
-    let is_taken = |name: &str| name.starts_with("snap-") && !name.ends_with("-0") && !name.contains('.');
+    // A local snapshot refers to `bodies.sqlite`, and other names with a dot are those of unfinished files.
+    let ending = (release >= Release::Fifth).then_some("local");
+    let is_taken = |name: &str| {
+        name.starts_with("snap-") && !name.ends_with("-0") && name.split_once('.').map(|(_, end)| end) == ending
+    };
     for _ in 0..WRITES_MAX {
         let mut files = std::fs::read_dir(data.join("snapshots"))?.flatten();
         if files.any(|file| is_taken(&file.file_name().to_string_lossy())) {

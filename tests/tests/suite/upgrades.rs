@@ -21,7 +21,7 @@ use serde_json::json;
 use crate::{identities, web};
 
 /// The release from which most clusters are upgraded.
-const LATEST: &str = "2459d48";
+const LATEST: &str = "57737d3c";
 /// Writes that must be acknowledged between two steps, so that each is taken under load.
 const WRITES_BETWEEN: usize = 50;
 /// The same, so that the members compare their states once more.
@@ -195,15 +195,9 @@ async fn take_data_and_commands(releases: Vec<Release>) -> Result<()> {
     Ok(())
 }
 
-/// The ends of the differences that are corrections. A recording of AWS has binpack's field in upper case.
-const CORRECTIONS: [&str; 1] = [r#".field: "memory" became "MEMORY""#];
-
 fn open_data(release: &Release) -> Result<()> {
     let opened = Run::of(Command::new(release.script("check")).arg(&release.name).arg(drydock_tests::binary()))?;
-    let is_corrected = |line: &str| CORRECTIONS.iter().any(|end| line.ends_with(end));
-    let has_only_corrections =
-        !opened.stdout.is_empty() && opened.stdout.lines().all(is_corrected) && opened.stderr.is_empty();
-    ensure!(opened.code == 0 || has_only_corrections, "{}{}", opened.stdout, opened.stderr);
+    ensure!(opened.code == 0, "{}{}", opened.stdout, opened.stderr);
     Ok(())
 }
 
