@@ -19,7 +19,7 @@ pub(super) fn is_name(name: &str) -> bool {
 }
 
 /// Adds a file's variables, and returns notes for the user.
-pub(super) fn read(
+pub(crate) fn read(
     file: &Path,
     variables: &mut BTreeMap<String, String>,
     shell: Shell<'_>,

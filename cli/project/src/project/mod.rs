@@ -1,6 +1,6 @@
 //! Finds a project's `drydock.yaml`, and reads it into a [`Plan`]. It changes no file.
 
-mod env_file;
+pub(crate) mod env_file;
 mod images;
 mod reader;
 mod services;
@@ -26,7 +26,7 @@ pub const COMPOSE_FILE_NAMES: [&str; 4] = ["compose.yaml", "compose.yml", "docke
 const NAME_CHARS_MAX: usize = 40;
 
 /// Looks up a variable of the user's shell.
-type Shell<'a> = &'a dyn Fn(&str) -> Option<String>;
+pub(crate) type Shell<'a> = &'a dyn Fn(&str) -> Option<String>;
 
 /// What a project is read for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
