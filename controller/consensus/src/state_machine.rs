@@ -79,6 +79,20 @@ pub trait StateMachine: Send + 'static {
         false
     }
 
+    /// Whether a snapshot can begin now: a [whole one](Self::snapshot), or else its [own](Self::own_snapshot).
+    fn can_snapshot(&self, _is_whole: bool) -> bool {
+        true
+    }
+
+    /// Whether the state is of no use until [`Self::restore`], because this replica's disk has lost a part of it. The replica then hands
+    /// leadership over, and asks the leader for a snapshot. Meanwhile, `apply` may ignore entries, and its outcomes are dropped.
+    fn needs_snapshot(&self) -> bool {
+        false
+    }
+
+    /// Called as time passes, between batches of entries.
+    fn tick(&mut self) {}
+
     /// Replaces the whole state by a snapshot's, whose last applied entry is (`index`, `term`).
     ///
     /// # Errors
@@ -110,6 +124,11 @@ pub trait SnapshotSource: Send {
 
     /// Whether the chunks refer to other files of this replica, and so are useless to a peer.
     fn is_local(&self) -> bool {
+        false
+    }
+
+    /// Whether the error of [`Self::next_chunk`] ends only this snapshot, and a later one may succeed.
+    fn is_abandoned(&self) -> bool {
         false
     }
 }

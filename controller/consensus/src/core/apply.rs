@@ -61,6 +61,9 @@ impl<S: StateMachine> Core<S> {
         while let Some((index, term, waiter)) = self.waiters.pop_up_to(entry.index) {
             let same = (index, term) == (entry.index, entry.term);
             match (waiter.kind, outcome.take_if(|_| same)) {
+                (Kind::Entry, Some(_)) if self.state_machine.needs_snapshot() => {
+                    self.fail_waiter(waiter, ProposeError::Unknown);
+                }
                 (Kind::Entry, Some(outcome)) => {
                     let result = Ok(Applied { index, term, outcome });
                     self.effects.resolved.push(Resolved::Proposal { tag: waiter.tag, result });

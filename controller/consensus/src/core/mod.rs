@@ -22,6 +22,7 @@ mod members;
 mod propose;
 mod raft_side;
 mod reads;
+mod renewal;
 mod show;
 mod snapshots;
 mod time;
@@ -103,6 +104,8 @@ pub struct Core<S: StateMachine> {
     making_snapshot: bool,
     made_snapshot: Option<SnapshotMeta>,
     snapshot_asked: bool,
+    /// Whether the file of the newest snapshot must be replaced.
+    is_snapshot_damaged: bool,
     /// Bytes of entries applied since the newest snapshot was begun.
     bytes_since_snapshot: u64,
     /// The entry at which the newest snapshot was begun.
@@ -183,6 +186,7 @@ impl<S: StateMachine> Core<S> {
             making_snapshot: false,
             made_snapshot: None,
             snapshot_asked: false,
+            is_snapshot_damaged: false,
             bytes_since_snapshot: 0,
             snapshot_begun: snapshot.index,
             offering_until: 0,
@@ -247,6 +251,10 @@ impl<S: StateMachine> Core<S> {
             Input::CheckPeer { tag, peer, marker } => self.check_peer(tag, peer, marker),
             Input::LogRead { id, entries } => self.log_read(id, entries),
             Input::SnapshotMade(meta) => self.snapshot_made(meta),
+            Input::SnapshotAbandoned => self.making_snapshot = false,
+            Input::SnapshotDamaged(meta) => {
+                self.is_snapshot_damaged |= self.raw.store().snapshot_meta().same_file(&meta)
+            }
             Input::SnapshotFetched { meta, ok } => self.snapshot_fetched(&meta, ok),
             Input::SnapshotServed { to, end } => self.snapshot_served(to, end),
         }
@@ -338,7 +346,10 @@ impl<S: StateMachine> Core<S> {
 
     /// Tells that this replica leads, once everything up to the first entry of its term is applied.
     fn announce(&mut self) {
-        if !self.announced && self.leads_from.is_some_and(|from| self.applied >= from) {
+        if !self.announced
+            && self.leads_from.is_some_and(|from| self.applied >= from)
+            && !self.state_machine.needs_snapshot()
+        {
             self.announced = true;
             self.state_machine.role_changed(Role::Leader, self.raw.raft.term, Some(self.id));
         }
@@ -483,6 +494,7 @@ impl<S: StateMachine> Core<S> {
                 self.made_snapshot = None;
                 view.set_snapshot(meta.clone());
             }
+            self.is_snapshot_damaged = false;
             self.state_machine.snapshot_recorded(&meta);
             self.effects.retain = Some(meta);
         }

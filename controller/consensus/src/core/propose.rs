@@ -53,7 +53,7 @@ impl Proposals {
 impl<S: StateMachine> Core<S> {
     /// Whether this replica takes proposals now; else why not.
     pub(super) fn may_propose(&self) -> Result<(), ProposeError> {
-        if !self.leads() || self.removed_at.is_some() {
+        if !self.leads() || self.removed_at.is_some() || self.state_machine.needs_snapshot() {
             return Err(ProposeError::NotLeader { leader: self.leader().filter(|leader| *leader != self.id) });
         }
         if let Some(successor) = self.raw.raft.lead_transferee {

@@ -38,16 +38,17 @@ fn is_due(config: &Config, entries: u64, bytes: u64, size: u64) -> bool {
 impl<S: StateMachine> Core<S> {
     /// Begins a snapshot when enough was applied since the last one, when the state machine wants one, or when a follower needs one.
     pub(super) fn snapshot_if_due(&mut self) {
-        let is_offering = self.now < self.offering_until;
+        let can_offer = self.state_machine.can_snapshot(true);
+        let is_offering = can_offer && self.now < self.offering_until;
         let wanted = self.state_machine.wants_snapshot() && !is_offering;
         let newest = self.raw.store().snapshot_meta();
         let due = is_due(&self.config, self.applied - self.snapshot_begun, self.bytes_since_snapshot, newest.size);
         let is_outdated = self.applied > newest.index || !newest.has_file();
-        let asked = self.snapshot_asked && (is_outdated || newest.is_local);
+        let asked = can_offer && self.snapshot_asked && (is_outdated || newest.is_local);
         let wanted = wanted && (is_outdated || !newest.is_local);
         // A snapshot that isn't recorded yet could have the same file name.
         let is_busy = self.making_snapshot || self.made_snapshot.is_some() || self.installing.is_some();
-        if is_busy || !(due || asked || wanted) {
+        if is_busy || !(due || asked || wanted || self.is_snapshot_damaged) || !self.state_machine.can_snapshot(false) {
             return;
         }
         if asked {
@@ -87,7 +88,7 @@ impl<S: StateMachine> Core<S> {
         self.snapshot_asked &= meta.is_local;
         // A leader's snapshot may have overtaken it meanwhile.
         let newest = self.raw.store().snapshot_meta();
-        let replaces_equal = !newest.has_file() || meta.is_local != newest.is_local;
+        let replaces_equal = !newest.has_file() || meta.is_local != newest.is_local || self.is_snapshot_damaged;
         let newer = meta.index > newest.index || (meta.index == newest.index && replaces_equal);
         if newer && self.installing.is_none() {
             self.made_snapshot = Some(meta);
@@ -116,6 +117,10 @@ impl<S: StateMachine> Core<S> {
                 return None;
             }
         };
+        // raft would install an older snapshot than the one that it has asked for, and drop acknowledged entries.
+        if self.requested_snapshot().is_some_and(|index| meta.index < index) {
+            return None;
+        }
         if !self.needs_body(&message, &meta) {
             return Some(message);
         }
@@ -133,9 +138,9 @@ impl<S: StateMachine> Core<S> {
 
     fn needs_body(&self, message: &Message, meta: &SnapshotMeta) -> bool {
         let raft = &self.raw.raft;
+        let is_ahead = meta.index > raft.raft_log.committed && !raft.raft_log.match_term(meta.index, meta.term);
         message.term >= raft.term
-            && meta.index > raft.raft_log.committed
-            && !raft.raft_log.match_term(meta.index, meta.term)
+            && (is_ahead || self.requested_snapshot().is_some())
             && meta.membership.get(self.id).is_some()
     }
 

@@ -21,13 +21,15 @@ impl<S: StateMachine> Core<S> {
                 self.observe();
                 self.campaign_early();
                 self.hurry_followers();
+                self.seek_snapshot();
             }
         }
         self.expire_proposals();
         self.expire_reads();
         self.expire_transfer();
         self.expire_outgoing();
-        if self.state_machine.wants_snapshot() {
+        self.state_machine.tick();
+        if self.state_machine.wants_snapshot() || self.is_snapshot_damaged {
             self.snapshot_if_due();
         }
         if self.announced {

@@ -67,6 +67,10 @@ pub enum Input {
     },
     /// The snapshot asked for by [`MakeSnapshot`] is durable.
     SnapshotMade(SnapshotMeta),
+    /// That snapshot was [abandoned](SnapshotSource::is_abandoned).
+    SnapshotAbandoned,
+    /// The file of a snapshot can't be read any more. If it is the newest, it is replaced.
+    SnapshotDamaged(SnapshotMeta),
     /// The fetch asked for in [`Effects::fetch`] ended; `ok`: the file is durable and verified.
     SnapshotFetched {
         /// Which.
@@ -96,7 +100,7 @@ pub struct LogRead {
     pub max_bytes: u64,
 }
 
-/// A snapshot to be made off-thread: answer with [`Input::SnapshotMade`]. An error is fatal.
+/// A snapshot to be made off-thread: answer with [`Input::SnapshotMade`] or [`Input::SnapshotAbandoned`]. Any other error is fatal.
 pub struct MakeSnapshot {
     /// The last entry in it.
     pub index: u64,

@@ -29,6 +29,18 @@ const TORN_BYTES_MAX: usize = 1024 * 1024;
 /// # Errors
 /// Damage to what was acknowledged, with file and offset; or the disk's error.
 pub(super) fn scan(dir: &Path) -> Result<(), StoreError> {
+    scan_with(dir, &keep_torn)
+}
+
+/// Like [`scan`], but writes nothing.
+pub(super) fn verify(dir: &Path) -> Result<(), StoreError> {
+    scan_with(dir, &|_, _| Ok(()))
+}
+
+/// Gets a file and its torn tail.
+type OnTorn<'a> = &'a dyn Fn(&Path, &[u8]) -> Result<(), StoreError>;
+
+fn scan_with(dir: &Path, on_torn: OnTorn<'_>) -> Result<(), StoreError> {
     let mut names = Vec::new();
     for entry in fs::read_dir(dir).map_err(StoreError::disk("listing", dir))? {
         let entry = entry.map_err(StoreError::disk("listing", dir))?;
@@ -38,7 +50,7 @@ pub(super) fn scan(dir: &Path) -> Result<(), StoreError> {
     for suffix in [".raftlog", ".rewrite"] {
         let files: Vec<(u64, PathBuf)> =
             names.iter().filter_map(|name| Some((name.strip_suffix(suffix)?.parse().ok()?, dir.join(name)))).collect();
-        scan_queue(&files)?;
+        scan_queue(&files, on_torn)?;
     }
     Ok(())
 }
@@ -46,7 +58,7 @@ pub(super) fn scan(dir: &Path) -> Result<(), StoreError> {
 /// Files before a gap in the numbers are what a purge left: raft-engine keeps the first of the purged ones for reuse, under
 /// their old names, deletes those above its capacity, and drops at its next start whatever lies before a gap. A file
 /// that was still needed is missed later: its entries leave a hole in the log, which the start refuses (see `check`).
-fn scan_queue(files: &[(u64, PathBuf)]) -> Result<(), StoreError> {
+fn scan_queue(files: &[(u64, PathBuf)], on_torn: OnTorn<'_>) -> Result<(), StoreError> {
     let live = files.windows(2).rposition(|pair| pair[1].0 != pair[0].0 + 1).map_or(0, |gap| gap + 1);
     let files = &files[live..];
     for (at, (number, path)) in files.iter().enumerate() {
@@ -54,7 +66,7 @@ fn scan_queue(files: &[(u64, PathBuf)]) -> Result<(), StoreError> {
         let bytes = fs::read(path).map_err(StoreError::disk("reading", path))?;
         let Some(torn) = check_file(&bytes, *number, path, newest)? else { continue };
         if bytes[torn..].iter().any(|byte| *byte != 0) {
-            keep_torn(path, &bytes[torn..bytes.len().min(torn + TORN_BYTES_MAX)])?;
+            on_torn(path, &bytes[torn..bytes.len().min(torn + TORN_BYTES_MAX)])?;
         }
     }
     Ok(())

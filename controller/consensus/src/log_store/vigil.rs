@@ -1,7 +1,7 @@
 //! Whether the files of a store that is open are still there. Writes don't tell: a file whose name is gone lives on for
 //! whoever has it open, and everything "durable" in it ends with the process.
 //!
-//! Touches names and lengths in the data folder, never a byte of the files.
+//! Touches names and lengths in the data folder. Only [`Vigil::verify`] reads the files.
 
 use std::fs;
 use std::io;
@@ -31,6 +31,23 @@ struct Newest {
 }
 
 impl Vigil {
+    /// Looks for damage that would keep the running replica in a data folder from starting again. The files of sled aren't read.
+    ///
+    /// # Errors
+    /// [`StoreError::Corrupt`].
+    pub fn verify(folder: &Path) -> Result<(), StoreError> {
+        let look = || match super::anchor::Anchor::peek(folder)?.map(|contents| contents.kind) {
+            Some(kind @ StoreKind::RaftEngine) => super::engine_scan::verify(&super::log_folder(kind, folder)),
+            Some(StoreKind::Sled) | None => Ok(()),
+        };
+        // A file that is being written or recycled can vanish or look damaged, but not twice at the same place.
+        let Err(StoreError::Corrupt { at: first, .. }) = look() else { return Ok(()) };
+        match look() {
+            Err(StoreError::Corrupt { at, reason }) if at == first => Err(StoreError::Corrupt { at, reason }),
+            _ => Ok(()),
+        }
+    }
+
     /// Begins with the files as they are now: call it while the store is open.
     ///
     /// # Errors

@@ -60,12 +60,14 @@ pub(super) enum Command {
         to: RaftId,
         end: ServeEnd,
     },
+    SnapshotDamaged(SnapshotMeta),
     Stop,
 }
 
 /// What a background job ended with. Looked at every tick at the latest.
 enum JobResult {
     Made(Result<SnapshotMeta, SnapshotError>),
+    Abandoned,
     Fetched(SnapshotMeta, FetchEnd),
 }
 
@@ -264,6 +266,7 @@ impl<S: StateMachine, P: Peers> Driver<S, P> {
                 Input::CheckPeer { tag: self.waiting.add(Waiter::Peer(reply)), peer, marker }
             }
             Command::Served { to, end } => Input::SnapshotServed { to, end },
+            Command::SnapshotDamaged(meta) => Input::SnapshotDamaged(meta),
             Command::Stop => {
                 self.stop_by.get_or_insert(Instant::now() + self.config.election_timeout());
                 Input::Transfer { tag: self.waiting.add(Waiter::Stop), to: None }
@@ -429,8 +432,9 @@ impl<S: StateMachine, P: Peers> Driver<S, P> {
         let job = move || {
             give_way();
             let made = folder.make(index, term, membership, &mut source);
+            let result = if source.source.is_abandoned() { JobResult::Abandoned } else { JobResult::Made(made) };
             // The driver has ended: the file is removed at the next start or its first snapshot.
-            let _ = results.send(JobResult::Made(made));
+            let _ = results.send(result);
         };
         let spawned = thread::Builder::new().name("raft-snapshot".to_owned()).spawn(job);
         self.writes = Some(spawned.map_err(|error| Fatal::Raft(format!("starting the snapshot thread: {error}")))?);
@@ -440,6 +444,7 @@ impl<S: StateMachine, P: Peers> Driver<S, P> {
     fn job_ended(&mut self, result: JobResult) -> Result<(), Fatal> {
         match result {
             JobResult::Made(made) => self.core.handle(Input::SnapshotMade(made?)),
+            JobResult::Abandoned => self.core.handle(Input::SnapshotAbandoned),
             JobResult::Fetched(meta, FetchEnd::Done) => self.core.handle(Input::SnapshotFetched { meta, ok: true }),
             JobResult::Fetched(meta, FetchEnd::Failed) => self.core.handle(Input::SnapshotFetched { meta, ok: false }),
             JobResult::Fetched(_, FetchEnd::Disk(error)) => Err(error.into()),

@@ -13,7 +13,7 @@ use super::reply::Reply;
 use crate::config::{COMMAND_BYTES_MAX, INPUT_BYTES_QUEUED_MAX, PEER_MESSAGE_BYTES_MAX};
 use crate::error::{ConfError, ProposeError, ReadError, TransferError};
 use crate::membership::MemberChange;
-use crate::snapshot::{SnapshotError, SnapshotFolder, SnapshotMeta, SnapshotReader};
+use crate::snapshot::{ServeEnd, SnapshotError, SnapshotFolder, SnapshotMeta, SnapshotReader};
 use crate::state_machine::Applied;
 use crate::{Membership, RaftId};
 
@@ -43,6 +43,18 @@ impl Shared {
     /// Bytes have left the channel.
     pub(super) fn release(&self, bytes: usize) {
         self.queued_bytes.fetch_sub(bytes, Ordering::Relaxed);
+    }
+
+    fn verify_snapshot(&self, commands: &Sender<Command>) -> bool {
+        let newest = || self.snapshot.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let Some(meta) = newest().filter(SnapshotMeta::has_file) else { return true };
+        let read = self.folder.chunks(&meta).and_then(|mut chunks| chunks.try_for_each(|chunk| chunk.map(drop)));
+        // A snapshot that was replaced meanwhile may be gone.
+        let Some(error) = read.err().filter(|_| newest().is_some_and(|now| now.same_file(&meta))) else { return true };
+        tracing::error!(%error, "the snapshot can't be read, so the replica writes a new one");
+        // Lost when the queue is full: the next verification repeats it.
+        let _ = commands.try_send(Command::SnapshotDamaged(meta));
+        false
     }
 
     pub(super) fn set_status(&self, status: Arc<Status>) {
@@ -202,12 +214,22 @@ impl<O: Send + 'static> Handle<O> {
             .filter(|meta| (meta.index, meta.term) == (index, term) && meta.has_file() && !meta.is_local)
             .ok_or(SnapshotError::NotHere { index, term })?;
         let mut reader = self.shared.folder.reader(&meta)?;
-        let commands = self.commands.clone();
+        let (commands, shared) = (self.commands.clone(), Arc::clone(&self.shared));
         reader.on_progress(Box::new(move |end| {
             // Lost when the queue is full: the core has a deadline of its own.
             let _ = commands.try_send(Command::Served { to, end });
+            // The peer would refuse a damaged file, and be offered the same one again and again.
+            if end == ServeEnd::Complete {
+                shared.verify_snapshot(&commands);
+            }
         }));
         Ok(reader)
+    }
+
+    /// Whether the newest snapshot's file is intact. If not, the replica writes a new one. Blocks on the disk.
+    #[must_use]
+    pub fn verify_snapshot(&self) -> bool {
+        self.shared.verify_snapshot(&self.commands)
     }
 
     /// Stops the replica: hands leadership over (at most one election timeout), answers all waiters with `Stopped`, ends
