@@ -41,6 +41,7 @@ use crate::ports::aws::session::tickets::Tickets;
 use crate::replica::disk::Disk;
 use crate::replica::events::EventRing;
 use crate::replica::machine::DirtyFeed;
+use crate::replica::repairs::Repairs;
 use crate::requests::propose::Admission;
 use crate::requests::standstill::Standstill;
 
@@ -83,6 +84,7 @@ pub(crate) struct Core {
     pub(crate) standstill: Standstill,
     /// That of the data folder.
     pub(crate) disk: Disk,
+    pub(crate) repairs: Opaque<Arc<Repairs>>,
     /// The bytes of images and objects.
     pub(crate) blobs: Opaque<Blobs>,
     /// Layers that are being pushed.
@@ -139,6 +141,12 @@ impl Core {
     /// # Errors
     /// [`ApiError::Unavailable`] where it doesn't: clients ask the next one.
     pub(crate) fn takes_part(&self) -> Result<(), ApiError> {
+        if self.repairs.needs_snapshot() {
+            return Err(ApiError::Unavailable(format!(
+                "controller {:?} is replacing its damaged data; retry",
+                self.name
+            )));
+        }
         if self.directory.now().by_id.contains_key(&self.me) {
             return Ok(());
         }

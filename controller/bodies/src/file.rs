@@ -1,44 +1,95 @@
-//! The SQLite file with the bodies of stream records and table items. It belongs to the local snapshot beside it, which has the keys.
+//! The file with the bodies of stream records and table items. It belongs to the local snapshot beside it, which has the keys.
 //!
-//! The file has a rollback journal instead of a write-ahead log, which would write every body twice.
+//! A body that can't be read is only noted. SQLite trusts its own pointers, so a write to a damaged file could destroy other bodies. After
+//! any damage, the file is therefore checked before the next write, and rebuilt if necessary.
 
+use std::collections::{BTreeSet, VecDeque};
+use std::io;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 
 use drydock_consensus::SnapshotError;
 use drydock_consensus::node::SNAPSHOTS;
 use drydock_state::bodies::{BodyStore, Place};
-use rusqlite::{Connection, ErrorCode, OpenFlags, OptionalExtension as _};
+use rusqlite::Connection;
+
+use crate::database::{self, Trouble};
 
 const NAME: &str = "bodies.sqlite";
-/// The lock is kept because one process owns the folder, and taking it would cost each read several system calls.
-const SETUP: &str = "
-    PRAGMA locking_mode = EXCLUSIVE; PRAGMA auto_vacuum = INCREMENTAL; PRAGMA journal_mode = TRUNCATE; PRAGMA synchronous = FULL;
-    CREATE TABLE IF NOT EXISTS bodies (id INTEGER PRIMARY KEY, body BLOB NOT NULL)";
+/// The extensions of the file that is being rebuilt, and of one that was of no use.
+const REBUILT: &str = "rebuilt";
+const SET_ASIDE: &str = "damaged";
 /// Free pages are kept for new bodies, up to this number (16 MiB) or a quarter of the file.
 const FREE_PAGES_KEPT: u64 = 4_096;
 /// The pages that one step gives back to the file system. Readers wait meanwhile.
 const PAGES_RETURNED_MAX: u64 = 1_024;
+/// A start reads up to this many bodies, from all over the file, to see that the file belongs to the snapshot.
+const PROBES_MAX: usize = 32;
 
 /// Why a controller can't go on with its file.
 #[derive(Debug, Clone)]
 enum Fault {
-    Damage(String),
+    Useless(&'static str),
     Disk(String),
 }
 
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+enum Health {
+    #[default]
+    Sound,
+    /// A read has failed.
+    Suspect,
+    /// A write has failed.
+    Broken,
+}
+
+#[derive(Debug, Default)]
+struct Access {
+    /// The first write creates the file.
+    connection: Option<Connection>,
+    health: Health,
+    /// From the oldest body to the next new one, once the start has shown them. The id of a body that has vanished isn't used again.
+    ids: Option<Range<u64>>,
+}
+
+/// The bodies to which no version of the state refers, and which aren't deleted yet.
+#[derive(Debug, Default)]
+struct Garbage {
+    fresh: Vec<Place>,
+    /// Each group has the index of a state that doesn't refer to it. No later state does either.
+    groups: VecDeque<(u64, Vec<Place>)>,
+    /// Of the groups.
+    bytes: u64,
+}
+
 /// One controller's store.
-#[derive(Debug)]
 pub struct BodyFile {
     path: PathBuf,
-    /// The first write creates the file.
-    connection: Mutex<Option<Connection>>,
-    released: Mutex<Vec<Place>>,
+    access: Mutex<Access>,
+    garbage: Mutex<Garbage>,
+    /// The ids of the bodies that couldn't be read, until they are released.
+    damaged: Mutex<BTreeSet<u64>>,
+    on_damage: Box<dyn Fn() + Send + Sync>,
     fault: OnceLock<Fault>,
+}
+
+impl std::fmt::Debug for BodyFile {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("BodyFile").field("path", &self.path).finish_non_exhaustive()
+    }
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+fn bytes_of(places: &[Place]) -> u64 {
+    places.iter().map(|place| u64::from(place.size)).sum()
+}
+
+fn unless_missing(result: io::Result<()>) -> io::Result<()> {
+    result.or_else(|error| if error.kind() == io::ErrorKind::NotFound { Ok(()) } else { Err(error) })
 }
 
 impl BodyFile {
@@ -46,30 +97,63 @@ impl BodyFile {
     #[must_use]
     pub fn within(data: &Path) -> Self {
         let path = data.join(SNAPSHOTS).join(NAME);
-        Self { path, connection: Mutex::default(), released: Mutex::default(), fault: OnceLock::new() }
+        let (access, garbage, damaged, fault) = Default::default();
+        Self { path, access, garbage, damaged, on_damage: Box::new(|| ()), fault }
+    }
+
+    /// Has a function called after each read that fails.
+    #[must_use]
+    pub fn on_damage(self, tell: impl Fn() + Send + Sync + 'static) -> Self {
+        Self { on_damage: Box::new(tell), ..self }
     }
 
     pub(super) fn exists(&self) -> bool {
         self.path.exists()
     }
 
-    /// The first failure after which the controller must end.
+    /// The first failure after which the controller must end. From then on, a failed read says nothing about its body.
     pub fn fault(&self) -> Option<SnapshotError> {
         let path = self.path.clone();
         Some(match self.fault.get()?.clone() {
-            Fault::Damage(reason) => SnapshotError::Damaged { path, reason },
-            Fault::Disk(reason) => SnapshotError::Io { doing: "using", path, source: std::io::Error::other(reason) },
+            Fault::Useless(reason) => SnapshotError::Damaged { path, reason: reason.to_owned() },
+            Fault::Disk(reason) => SnapshotError::Io { doing: "using", path, source: io::Error::other(reason) },
         })
     }
 
-    /// The bodies that were released since the last call.
-    pub(super) fn take_released(&self) -> Vec<Place> {
-        std::mem::take(&mut lock(&self.released))
+    /// The ids of the bodies whose last read has failed.
+    pub fn damaged(&self) -> BTreeSet<u64> {
+        lock(&self.damaged).clone()
+    }
+
+    /// A body that was released but isn't deleted yet.
+    pub fn read_released(&self, size: u32, checksum: u32) -> Option<Vec<u8>> {
+        let garbage = lock(&self.garbage);
+        let mut places = garbage.groups.iter().flat_map(|(_, places)| places).chain(&garbage.fresh);
+        let place = *places.find(|place| (place.size, place.checksum) == (size, checksum))?;
+        drop(garbage);
+        self.select(place)
+    }
+
+    /// Notes that the state at `applied_index` refers to no released body. Returns those that the snapshot at `recorded_index` doesn't
+    /// need either, and the bytes of the others.
+    pub(super) fn take_garbage(&self, applied_index: u64, recorded_index: Option<u64>) -> (Vec<Place>, u64) {
+        let mut garbage = lock(&self.garbage);
+        let fresh = std::mem::take(&mut garbage.fresh);
+        if !fresh.is_empty() {
+            garbage.bytes += bytes_of(&fresh);
+            garbage.groups.push_back((applied_index, fresh));
+        }
+        let mut deletable = Vec::new();
+        while let Some((_, places)) = garbage.groups.pop_front_if(|(index, _)| Some(*index) <= recorded_index) {
+            deletable.extend(places);
+        }
+        garbage.bytes -= bytes_of(&deletable);
+        (deletable, garbage.bytes)
     }
 
     /// Deletes bodies. Returns whether it has done so.
     pub(super) fn delete(&self, places: &[Place]) -> bool {
-        let deleted = self.in_transaction(|connection| {
+        let deleted = self.in_transaction(&mut lock(&self.access), |connection| {
             let mut deletion = connection.prepare_cached("DELETE FROM bodies WHERE id = ?1")?;
             places.iter().try_for_each(|place| deletion.execute([place.id]).map(drop))
         });
@@ -77,19 +161,23 @@ impl BodyFile {
     }
 
     /// Deletes the bodies that an earlier process has written after its last snapshot, or hasn't got round to deleting.
-    pub(super) fn keep_only(&self, mut places: Vec<Place>) {
+    ///
+    /// # Errors
+    /// Why the whole file is of no use. Nothing was deleted from it; call [`Self::set_aside`] or [`Self::refuse`].
+    pub(super) fn keep_only(&self, mut places: Vec<Place>) -> Result<(), &'static str> {
         places.sort_unstable_by_key(|place| place.id);
+        let ids = places.first().zip(places.last()).map_or(1..1, |(oldest, newest)| oldest.id..newest.id + 1);
+        lock(&self.access).ids = Some(ids);
         if !self.exists() {
-            if !places.is_empty() {
-                self.fail(Fault::Damage("it is missing".to_owned()));
-            }
-            return;
+            return places.is_empty().ok_or("it is missing");
         }
-        // The file of another snapshot must be noticed before anything is deleted from it.
-        if places.last().is_some_and(|newest| self.read(*newest).is_none()) {
-            return;
+        let mut probes = places.iter().step_by(places.len().div_ceil(PROBES_MAX).max(1));
+        if places.len() > 1 && !probes.any(|place| self.select(*place).is_some()) && self.fault.get().is_none() {
+            return Err(
+                "it has none of its records and items, so its header has changed or it belongs to another folder",
+            );
         }
-        self.in_transaction(|connection| {
+        self.in_transaction(&mut lock(&self.access), |connection| {
             let mut deletion = connection.prepare("DELETE FROM bodies WHERE id >= ?1 AND id < ?2")?;
             let mut first_unused = 1;
             for id in places.iter().map(|place| place.id).chain([i64::MAX.cast_unsigned()]) {
@@ -100,6 +188,28 @@ impl BodyFile {
             }
             Ok(())
         });
+        Ok(())
+    }
+
+    /// Goes on with an empty file. The old one is kept until [`Self::remove_set_aside`].
+    pub(super) fn set_aside(&self) {
+        let mut access = lock(&self.access);
+        access.connection = None;
+        access.health = Health::Sound;
+        if let Err(error) = unless_missing(std::fs::rename(&self.path, self.path.with_extension(SET_ASIDE))) {
+            self.fail(Fault::Disk(error.to_string()));
+        }
+    }
+
+    pub(super) fn remove_set_aside(&self) {
+        if let Err(error) = unless_missing(std::fs::remove_file(self.path.with_extension(SET_ASIDE))) {
+            tracing::warn!(%error, "a damaged file of records and items can't be removed");
+        }
+    }
+
+    /// Ends the controller, and leaves the file as it is.
+    pub(super) fn refuse(&self, reason: &'static str) {
+        self.fail(Fault::Useless(reason));
     }
 
     /// Gives some of the surplus free pages back to the file system. Returns whether it has done so.
@@ -112,40 +222,84 @@ impl BodyFile {
             }
             Ok(is_needed)
         };
-        self.exists() && self.in_transaction(step) == Some(true)
+        self.exists() && self.in_transaction(&mut lock(&self.access), step) == Some(true)
     }
 
-    fn in_transaction<T>(&self, work: impl FnOnce(&Connection) -> rusqlite::Result<T>) -> Option<T> {
-        self.with_connection(|connection| {
+    fn select(&self, place: Place) -> Option<Vec<u8>> {
+        let mut access = lock(&self.access);
+        if access.connection.is_none() && !self.exists() {
+            return None;
+        }
+        let found = self.with_connection(&mut access, |connection| database::select(connection, place.id));
+        let body = found.flatten().filter(|body| crc32fast::hash(body) == place.checksum);
+        // The check that a first failure has caused needn't be repeated.
+        if body.is_none() && !lock(&self.damaged).contains(&place.id) {
+            access.health = access.health.max(Health::Suspect);
+        }
+        body
+    }
+
+    fn in_transaction<T>(
+        &self,
+        access: &mut Access,
+        work: impl FnOnce(&Connection) -> rusqlite::Result<T>,
+    ) -> Option<T> {
+        if access.health == Health::Suspect {
+            let is_sound = self.with_connection(access, |connection| Ok(database::is_sound(connection)));
+            access.health = if is_sound == Some(true) { Health::Sound } else { Health::Broken };
+        }
+        if access.health == Health::Broken {
+            self.rebuild(access)?;
+        }
+        self.with_connection(access, |connection| {
             let transaction = connection.transaction()?;
             let result = work(&transaction)?;
             transaction.commit().map(|()| result)
         })
     }
 
-    fn with_connection<T>(&self, work: impl FnOnce(&mut Connection) -> rusqlite::Result<T>) -> Option<T> {
-        let mut connection = lock(&self.connection);
-        let result = match &mut *connection {
-            _ if self.fault.get().is_some() => return None,
-            Some(open) => work(open),
-            closed => self.open().and_then(|open| work(closed.insert(open))),
+    /// Replaces the file by one with the same readable bodies. Readers wait meanwhile.
+    fn rebuild(&self, access: &mut Access) -> Option<()> {
+        let ids = access.ids.clone().filter(|_| self.fault.get().is_none())?;
+        tracing::warn!(path = %self.path.display(), "the structure of the file of records and items is damaged, so it is rebuilt");
+        let rebuilt = self.path.with_extension(REBUILT);
+        let on_disk = |result: io::Result<()>| result.map_err(|error| self.fail(Fault::Disk(error.to_string()))).ok();
+        on_disk(unless_missing(std::fs::remove_file(&rebuilt)))?;
+        let salvaged = if ids.is_empty() {
+            database::open(&rebuilt).map(drop).map_err(|error| self.note(access, &error)).ok()
+        } else {
+            self.with_connection(access, |damaged| database::salvage(damaged, ids, &rebuilt))
         };
-        result.map_err(|error| self.note(&error)).ok()
+        if salvaged.is_none() {
+            on_disk(unless_missing(std::fs::remove_file(&rebuilt)))?;
+            return None;
+        }
+        access.connection = None;
+        on_disk(std::fs::rename(&rebuilt, &self.path))?;
+        on_disk(std::fs::File::open(self.path.parent()?).and_then(|folder| folder.sync_all()))?;
+        access.health = Health::Sound;
+        Some(())
     }
 
-    fn open(&self) -> rusqlite::Result<Connection> {
-        let flags = OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_CREATE | OpenFlags::SQLITE_OPEN_NO_MUTEX;
-        let connection = Connection::open_with_flags(&self.path, flags)?;
-        connection.execute_batch(SETUP)?;
-        Ok(connection)
+    fn with_connection<T>(
+        &self,
+        access: &mut Access,
+        work: impl FnOnce(&mut Connection) -> rusqlite::Result<T>,
+    ) -> Option<T> {
+        let result = match &mut access.connection {
+            _ if self.fault.get().is_some() => return None,
+            Some(open) => work(open),
+            closed => database::open(&self.path).and_then(|open| work(closed.insert(open))),
+        };
+        result.map_err(|error| self.note(access, &error)).ok()
     }
 
     /// A full disk is no fault: the transaction is undone, and the log still has the data.
-    fn note(&self, error: &rusqlite::Error) {
-        match error.sqlite_error_code() {
-            Some(ErrorCode::DiskFull) => tracing::warn!("the disk is full, so records and items stay in memory"),
-            Some(ErrorCode::DatabaseCorrupt | ErrorCode::NotADatabase) => self.fail(Fault::Damage(error.to_string())),
-            _ => self.fail(Fault::Disk(error.to_string())),
+    fn note(&self, access: &mut Access, error: &rusqlite::Error) {
+        match Trouble::of(error) {
+            Trouble::Full => tracing::warn!("the disk is full, so records and items stay in memory"),
+            Trouble::Disk => self.fail(Fault::Disk(error.to_string())),
+            Trouble::Damage => access.health = Health::Broken,
         }
     }
 
@@ -158,30 +312,36 @@ impl BodyFile {
 
 impl BodyStore for BodyFile {
     fn write(&self, bodies: &[&[u8]]) -> Option<Vec<Place>> {
-        self.in_transaction(|connection| {
-            let mut insertion = connection.prepare_cached("INSERT INTO bodies (body) VALUES (?1)")?;
-            let insert = |body: &&[u8]| {
+        let mut access = lock(&self.access);
+        let first_id = access.ids.as_ref().map(|ids| ids.end);
+        let places: Vec<Place> = self.in_transaction(&mut access, |connection| {
+            let insert = |(offset, body): (u64, &&[u8])| {
                 let size =
                     u32::try_from(body.len()).map_err(|error| rusqlite::Error::ToSqlConversionFailure(error.into()))?;
-                Ok(Place { id: insertion.insert([body])?.cast_unsigned(), size, checksum: crc32fast::hash(body) })
+                let id = database::insert(connection, first_id.map(|first| first + offset), body)?;
+                Ok(Place { id, size, checksum: crc32fast::hash(body) })
             };
-            bodies.iter().map(insert).collect()
-        })
+            (0..).zip(bodies).map(insert).collect()
+        })?;
+        if let Some(ids) = &mut access.ids {
+            ids.end += places.len() as u64;
+        }
+        Some(places)
     }
 
     fn read(&self, place: Place) -> Option<Vec<u8>> {
-        let found = self.with_connection(|connection| {
-            let mut selection = connection.prepare_cached("SELECT body FROM bodies WHERE id = ?1")?;
-            selection.query_row([place.id], |row| row.get::<_, Vec<u8>>(0)).optional()
-        });
-        let body = found.flatten().filter(|body| crc32fast::hash(body) == place.checksum);
-        if body.is_none() {
-            self.fail(Fault::Damage(format!("the record or item {} is missing or has changed", place.id)));
+        let body = self.select(place);
+        if body.is_some() {
+            lock(&self.damaged).remove(&place.id);
+        } else {
+            lock(&self.damaged).insert(place.id);
+            (self.on_damage)();
         }
         body
     }
 
     fn release(&self, place: Place) {
-        lock(&self.released).push(place);
+        lock(&self.damaged).remove(&place.id);
+        lock(&self.garbage).fresh.push(place);
     }
 }

@@ -4,19 +4,21 @@
 //! for a write. A body is deleted once neither a version of the state nor the snapshot for the next start refers to it.
 #![forbid(unsafe_code)]
 
+mod database;
 mod file;
 #[cfg(test)]
 mod tests;
 
-use std::collections::VecDeque;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, Sender, TryRecvError, channel};
 
 use drydock_consensus::snapshot::Walk;
-use drydock_consensus::{SnapshotMeta, SnapshotSource};
+use drydock_consensus::{Halt, SnapshotMeta, SnapshotSource};
 use drydock_state::State;
 use drydock_state::bodies::{BodyStore, MOVE_BYTES, Move, Moved, Place};
 use drydock_state::command::SCHEMA_FAIR_STORES;
+use drydock_state::damage::reading;
 
 pub use self::file::BodyFile;
 
@@ -26,11 +28,37 @@ const GARBAGE_BYTES_MAX: u64 = 64 * 1_024 * 1_024;
 const DELETED_BODIES_MAX: usize = 1_000;
 const DELETED_BYTES_MAX: u64 = 16 * 1_024 * 1_024;
 
-/// A snapshot with every body, which any replica can install.
+/// A snapshot with every body, which any replica can install. It is abandoned if a body is damaged.
 #[must_use]
 pub fn whole_snapshot(state: &State) -> Box<dyn SnapshotSource> {
     let state = state.clone();
-    Box::new(Walk::begin(state.applied_index(), move |take| state.export().all(take)))
+    let met_damage = Arc::new(AtomicBool::new(false));
+    let noted = Arc::clone(&met_damage);
+    let walk = Walk::begin(state.applied_index(), move |take| {
+        reading(|| state.export().all(take)).unwrap_or_else(|_| {
+            // The store notes them, so that they are all repaired before the next attempt.
+            let damaged = state.damaged_documents().count();
+            tracing::warn!(damaged, "a snapshot must wait for the repair of damaged records or items");
+            noted.store(true, Ordering::Release);
+            false
+        })
+    });
+    Box::new(WholeSnapshot { walk, met_damage })
+}
+
+struct WholeSnapshot {
+    walk: Walk,
+    met_damage: Arc<AtomicBool>,
+}
+
+impl SnapshotSource for WholeSnapshot {
+    fn next_chunk(&mut self) -> Result<Option<Vec<u8>>, Halt> {
+        self.walk.next_chunk()
+    }
+
+    fn is_abandoned(&self) -> bool {
+        self.met_damage.load(Ordering::Acquire)
+    }
 }
 
 /// A snapshot that leaves the bodies in their file, if there are any.
@@ -61,9 +89,6 @@ pub struct Bodies {
     is_moving: bool,
     /// The next move begins when this many bytes are in memory.
     move_threshold: usize,
-    /// Released bodies, each group with the index of a state that doesn't refer to them. No later state does either.
-    garbage: VecDeque<(u64, Vec<Place>)>,
-    garbage_bytes: u64,
     /// The index of the snapshot for the next start. It is absent while the controller starts.
     recorded_index: Option<u64>,
     /// Whether that snapshot has its own copy of bodies that are in the file.
@@ -76,10 +101,6 @@ struct Worker {
     results: Receiver<Moved>,
 }
 
-fn bytes_of(places: &[Place]) -> u64 {
-    places.iter().map(|place| u64::from(place.size)).sum()
-}
-
 impl Bodies {
     /// Touches the file only from the first recorded snapshot on.
     #[must_use]
@@ -89,8 +110,6 @@ impl Bodies {
             worker: None,
             is_moving: false,
             move_threshold: MOVE_BYTES,
-            garbage: VecDeque::new(),
-            garbage_bytes: 0,
             recorded_index: None,
             is_snapshot_redundant: false,
         }
@@ -117,34 +136,47 @@ impl Bodies {
     }
 
     /// Notes the snapshot for the next start. The first call deletes the bodies to which the restored state doesn't refer.
-    pub fn snapshot_recorded(&mut self, state: &State, snapshot: &SnapshotMeta) {
-        if self.recorded_index.replace(snapshot.index).is_none() {
-            self.file.keep_only(state.stored_bodies().collect());
-            // The worker shrinks the file after any deletion.
-            if self.file.exists() {
-                self.send(Job::Delete(Vec::new()));
+    ///
+    /// Returns `false` if the whole file is of no use, so that the state must be replaced by a peer's. Without peers, that is the file's
+    /// [fault](BodyFile::fault) instead, because the right file may still be somewhere.
+    #[must_use]
+    pub fn snapshot_recorded(&mut self, state: &State, snapshot: &SnapshotMeta) -> bool {
+        if self.recorded_index.replace(snapshot.index).is_some() {
+            self.file.remove_set_aside();
+        } else if let Err(reason) = self.file.keep_only(state.stored_bodies().collect()) {
+            if snapshot.membership.voters().count() == 1 {
+                self.file.refuse(reason);
+                return true;
             }
+            tracing::error!(
+                reason,
+                "the file of records and items is of no use, and is replaced from the leader's snapshot"
+            );
+            self.file.set_aside();
+            return false;
+        } else {
+            self.tidy_up();
         }
         // A snapshot that isn't local although the state has bodies in the file was made for a peer, or came from one.
         self.is_snapshot_redundant = !snapshot.is_local && self.file.exists() && state.stored_bodies().next().is_some();
+        true
+    }
+
+    /// Has the file shrunk, and checked if a read has failed.
+    pub fn tidy_up(&mut self) {
+        // The worker does so after any deletion.
+        if self.file.exists() {
+            self.send(Job::Delete(Vec::new()));
+        }
     }
 
     /// Has garbage deleted that no snapshot needs. Returns whether another snapshot would free much space.
     pub fn collect_garbage(&mut self, state: &State, applied_index: u64) -> bool {
-        let released = self.file.take_released();
-        if !released.is_empty() {
-            self.garbage_bytes += bytes_of(&released);
-            self.garbage.push_back((applied_index, released));
-        }
-        let mut deletable = Vec::new();
-        while let Some((_, places)) = self.garbage.pop_front_if(|(index, _)| Some(*index) <= self.recorded_index) {
-            deletable.extend(places);
-        }
+        let (deletable, waiting_bytes) = self.file.take_garbage(applied_index, self.recorded_index);
         if !deletable.is_empty() {
-            self.garbage_bytes -= bytes_of(&deletable);
             self.send(Job::Delete(deletable));
         }
-        self.garbage_bytes >= GARBAGE_BYTES_MAX || (self.is_snapshot_redundant && may_refer_to_file(state))
+        waiting_bytes >= GARBAGE_BYTES_MAX || (self.is_snapshot_redundant && may_refer_to_file(state))
     }
 
     /// Returns whether there is a thread for the job. Without one, bodies stay in memory, and garbage stays until the next start.

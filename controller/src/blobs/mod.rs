@@ -1,9 +1,11 @@
 //! The bytes of images and objects, which are too large for the log. The state refers to them by their digests, and each controller keeps
 //! them in a [`folder`]. A blob is on the disks of a majority before a write refers to it ([`peers`]). Each controller fetches the blobs
 //! that it lacks, verifies those that it has, and removes garbage ([`upkeep`]). Changes of the membership wait for copies ([`audit`]).
+//! The [`bodies`] of items and records do pass through the log, but are verified and fetched in the same way.
 
 pub(crate) mod audit;
 pub(crate) mod backup;
+pub(crate) mod bodies;
 pub(crate) mod folder;
 #[cfg(test)]
 mod model;

@@ -10,7 +10,9 @@ use drydock_controller_hooks::host::blobs::{BlobError, Kept};
 use drydock_leader::copies;
 use drydock_proto::raft::blobs_client::BlobsClient;
 use drydock_proto::raft::blobs_server::Blobs;
-use drydock_proto::raft::{BlobKept, BlobPart, BlobRequest, ListMissingRequest, MissingBlobs};
+use drydock_proto::raft::{
+    BlobKept, BlobPart, BlobRequest, BodyRequest, BodyResponse, ListMissingRequest, MissingBlobs,
+};
 use futures_util::stream::{self, BoxStream, FuturesUnordered};
 use futures_util::{StreamExt as _, TryStreamExt as _};
 use tonic::transport::Channel;
@@ -251,6 +253,11 @@ impl Blobs for BlobService {
         }
         let parts = core.blobs.parts(&digest, offset..u64::MAX);
         Ok(Response::new(parts.map_ok(|data| BlobPart { data }).map_err(failed).boxed()))
+    }
+
+    async fn fetch_body(&self, request: Request<BodyRequest>) -> Result<Response<BodyResponse>, Status> {
+        let request = request.into_inner();
+        Ok(Response::new(self.core(&request.fingerprint)?.give_body(request).await))
     }
 
     type ListMissingStream = BoxStream<'static, Result<MissingBlobs, Status>>;

@@ -9,6 +9,7 @@ use std::sync::atomic::Ordering;
 use drydock_consensus::RaftId;
 use drydock_controller_hooks::host::blobs::BlobError;
 use drydock_controller_hooks::host::view::Version;
+use drydock_controller_hooks::limits::PROBLEMS_OF_A_KIND_MAX;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use tokio::time::Instant;
 
@@ -61,7 +62,24 @@ async fn look(
     *referenced = Arc::new(now_referenced);
     core.blobs.is_in_use.fetch_or(!referenced.is_empty(), Ordering::Relaxed);
     let swept = sweep(core, garbage).await;
-    fetch(core, missing).await.and(swept)
+    let fetched = fetch(core, missing.clone()).await;
+    name_users(core, missing).await.and(fetched).and(swept)
+}
+
+/// Tells `status` the resources that need those of some blobs that are still missing.
+async fn name_users(core: &Core, wanted: BTreeSet<String>) -> Result<(), BlobError> {
+    let mut users = Vec::new();
+    if core.blobs.missing() > 0 {
+        let version = core.view.now();
+        let search = core.blobs.in_folder(move |folder| {
+            let (missing, state) = (&wanted - &folder.digests(), &version.state);
+            let all = state.integrations().into_iter().flat_map(|service| service.users_of_blobs(state, &missing));
+            Ok(all.take(PROBLEMS_OF_A_KIND_MAX).collect())
+        });
+        users = search.await?;
+    }
+    core.repairs.findings().without_blobs = users;
+    Ok(())
 }
 
 /// Fetches blobs, and reports how many are missing. A controller that is just behind the majority with the latest uploads reports none.

@@ -256,7 +256,7 @@ pub(crate) fn text(core: &Core) -> Result<String, std::fmt::Error> {
     let incidents = &core.metrics.incidents;
     page.counters("drydock_panics", "Panics that this controller has contained", page::one(incidents.panics()));
     let problems = core.service_problems(incidents.problems(&core.view.now().state));
-    let counts = ["delivery", "limit", "loop", "loss", "panic", "parked", "permission", "undecodable"]
+    let counts = ["damage", "delivery", "limit", "loop", "loss", "panic", "parked", "permission", "undecodable"]
         .map(|kind| (vec![("kind", kind)], problems.iter().filter(|problem| problem.kind == kind).count() as u64));
     page.gauges("drydock_service_problems", "Problems of services that this controller knows of", None, counts);
     process::show(&mut page);

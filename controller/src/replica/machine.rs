@@ -2,10 +2,9 @@
 //! immutable version, the events, and what the leader's reconcilers should look at.
 
 use std::collections::BTreeSet;
-use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use drydock_bodies::{Bodies, BodyFile, own_snapshot, whole_snapshot};
+use drydock_bodies::{Bodies, own_snapshot, whole_snapshot};
 use drydock_consensus::{
     EntryRef, Halt, Membership, RaftId, Role, SnapshotError, SnapshotMeta, SnapshotSource, StateMachine,
 };
@@ -14,7 +13,7 @@ use drydock_controller_hooks::host::leadership::Leaderships;
 use drydock_controller_hooks::host::view::View;
 use drydock_state::bodies::BodyStore;
 use drydock_state::containment::Batch;
-use drydock_state::{Event, Key, Outcome, State};
+use drydock_state::{Applied, DocumentKey, Event, Key, Outcome, State};
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
@@ -22,6 +21,7 @@ use crate::access::audit::Audit;
 use crate::membership::members::Directory;
 use crate::metrics::Metrics;
 use crate::replica::events::EventRing;
+use crate::replica::repairs::{Remedy, Repairs};
 
 /// The keys that changed since the leader's loops last looked; clones share them.
 #[derive(Debug, Clone, Default)]
@@ -70,6 +70,11 @@ pub(crate) struct Machine {
     pub(crate) state: State,
     batch: Batch,
     bodies: Bodies,
+    repairs: Arc<Repairs>,
+    /// The last entry at which a damaged body was mended or given up, until a snapshot of that entry or a later one is recorded.
+    repaired_at: Option<u64>,
+    /// Whether a body was given up since the recorded snapshot. A restart may then take another course, so no digests are kept.
+    has_unrecorded_loss: bool,
     /// The last entry that was published. Unlike the state's index, it counts raft's own entries.
     published_index: u64,
     pub(crate) view: View,
@@ -95,12 +100,16 @@ impl Machine {
         (leaderships, directory, dirty): (Leaderships, Directory, DirtyFeed),
         metrics: Metrics,
         audit: Arc<Audit>,
-        body_file: Arc<BodyFile>,
+        repairs: Arc<Repairs>,
     ) -> Self {
+        metrics.incidents.include(repairs.clone());
         Self {
             state: empty_state(),
             batch: Batch::after(&empty_state()),
-            bodies: Bodies::new(body_file),
+            bodies: Bodies::new(Arc::clone(&repairs.file)),
+            repairs,
+            repaired_at: None,
+            has_unrecorded_loss: false,
             published_index: 0,
             view,
             events,
@@ -115,6 +124,58 @@ impl Machine {
             audit,
             last_led: None,
         }
+    }
+
+    /// Applies an entry, after the repair of any damaged bodies that it needs. `None` if only a snapshot can help.
+    fn apply_repairing(&mut self, entry: EntryRef<'_>) -> Result<Option<Applied>, Halt> {
+        let halt = |reason: String| Halt { index: entry.index, reason };
+        while !self.repairs.needs_snapshot() {
+            match self.batch.apply(&mut self.state, entry.index, entry.term, entry.payload) {
+                Ok(applied) => return Ok(Some(applied)),
+                Err(drydock_state::Halt::Damaged { key, .. }) => {
+                    self.repair_for_entry(&key, entry.index).map_err(halt)?
+                }
+                Err(other) => return Err(halt(other.to_string())),
+            }
+        }
+        Ok(None)
+    }
+
+    fn repair_for_entry(&mut self, key: &DocumentKey, index: u64) -> Result<(), String> {
+        if let Some(fault) = self.repairs.file.fault() {
+            return Err(fault.to_string());
+        }
+        let what = self.state.describe_document(key);
+        let row = self.state.document_row(key).cloned().ok_or_else(|| format!("{what} is damaged, and yet absent"))?;
+        tracing::error!(index, "an entry needs {what}, which is damaged");
+        self.repairs.findings().awaited = Some(what);
+        let remedy = self.repairs.remedy_for_entry(&row, index);
+        self.repairs.findings().awaited = None;
+        match remedy {
+            Some(remedy) => self.take_remedy(&remedy, index),
+            None => drop(self.repairs.set_needs_snapshot(true)),
+        }
+        Ok(())
+    }
+
+    fn take_remedy(&mut self, remedy: &Remedy, index: u64) {
+        match remedy {
+            Remedy::Mend(copy) => {
+                self.state.mend(copy);
+                self.metrics.incidents.note(self.repairs.repaired(&self.state.describe_document(&copy.key)));
+            }
+            Remedy::GiveUp { row, .. } => {
+                tracing::error!("no controller has {} any longer", self.state.describe_document(&row.key));
+                self.state.give_up(row);
+                self.state.forget_digests();
+                // Until a leader is known, the entries are those of an earlier process.
+                self.state.set_replaying_after_loss(self.last_led.is_none());
+                self.has_unrecorded_loss = true;
+            }
+        }
+        self.repaired_at = Some(index);
+        self.batch = Batch::after(&self.state);
+        self.bodies.tidy_up();
     }
 }
 
@@ -135,11 +196,7 @@ pub(crate) fn import(
     let mut broken = None;
     // A broken file ends the chunks, and is told instead of what the state says about their end.
     let mut whole = chunks.map_while(|chunk| chunk.map_err(|error| broken = Some(error.to_string())).ok());
-    let imported = catch_unwind(AssertUnwindSafe(|| State::import_into(store, &drydock_services::ALL, &mut whole)));
-    // Indexing reads some bodies. If one is lost, the store has the details.
-    let imported = imported
-        .map_err(|_| Halt { index, reason: "the snapshot's documents can't be read".to_owned() })?
-        .map_err(|error| error.to_string());
+    let imported = State::import_into(store, &drydock_services::ALL, &mut whole).map_err(|error| error.to_string());
     let state = match broken {
         Some(reason) => Err(reason),
         None => imported,
@@ -151,10 +208,10 @@ impl StateMachine for Machine {
     type Outcome = Outcome;
 
     fn apply(&mut self, entry: EntryRef<'_>) -> Result<Outcome, Halt> {
-        let applied = self
-            .batch
-            .apply(&mut self.state, entry.index, entry.term, entry.payload)
-            .map_err(|halt| Halt { index: entry.index, reason: halt.to_string() })?;
+        let Some(applied) = self.apply_repairing(entry)? else { return Ok(Outcome::Superseded) };
+        if self.has_unrecorded_loss {
+            self.state.forget_digests();
+        }
         self.audit.applied(entry.index, entry.payload, &applied);
         applied.panics.iter().for_each(|subject| self.metrics.incidents.note_panic(subject));
         if !applied.events.is_empty() {
@@ -169,6 +226,9 @@ impl StateMachine for Machine {
     }
 
     fn publish(&mut self, index: u64, _term: u64) {
+        if self.repairs.needs_snapshot() {
+            return;
+        }
         self.published_index = index;
         self.bodies.advance(&mut self.state);
         self.batch = Batch::after(&self.state);
@@ -191,11 +251,38 @@ impl StateMachine for Machine {
     }
 
     fn snapshot_recorded(&mut self, snapshot: &SnapshotMeta) {
-        self.bodies.snapshot_recorded(&self.state, snapshot);
+        if !self.bodies.snapshot_recorded(&self.state, snapshot) {
+            self.repairs.set_needs_snapshot(true);
+        }
+        if self.repaired_at.take_if(|index| *index <= snapshot.index).is_some() {
+            self.has_unrecorded_loss = false;
+        }
     }
 
     fn wants_snapshot(&mut self) -> bool {
-        self.bodies.collect_garbage(&self.state, self.published_index)
+        let has_garbage = self.bodies.collect_garbage(&self.state, self.published_index);
+        has_garbage || self.repaired_at.is_some_and(|index| index <= self.published_index)
+    }
+
+    fn can_snapshot(&self, is_whole: bool) -> bool {
+        // The rest of such a replay needs the same leniency after another restart.
+        let is_unsettled = self.repairs.needs_snapshot() || self.state.is_replaying_after_loss();
+        !is_unsettled && (!is_whole || self.repairs.findings().unrepaired.is_empty())
+    }
+
+    fn needs_snapshot(&self) -> bool {
+        self.repairs.needs_snapshot()
+    }
+
+    fn tick(&mut self) {
+        let mut remedies = std::mem::take(&mut *self.repairs.remedies());
+        // A peer may have applied the entries up to `after` with the body. The task that has found the remedy will try again.
+        remedies.retain(|remedy| !matches!(remedy, Remedy::GiveUp { after, .. } if *after > self.published_index));
+        if !remedies.is_empty() && !self.repairs.needs_snapshot() {
+            // A snapshot of the published entry may be under way already, and would lack the change.
+            remedies.iter().for_each(|remedy| self.take_remedy(remedy, self.published_index + 1));
+            self.view.publish(self.state.clone(), self.published_index);
+        }
     }
 
     fn restore(
@@ -205,6 +292,9 @@ impl StateMachine for Machine {
         chunks: &mut dyn Iterator<Item = Result<Vec<u8>, SnapshotError>>,
     ) -> Result<(), Halt> {
         self.state = import(index, chunks, self.bodies.store())?;
+        if self.repairs.set_needs_snapshot(false) {
+            self.metrics.incidents.note(self.repairs.repaired("records or items"));
+        }
         if self.state.lacks_agent_hashes() {
             tracing::warn!(
                 "an earlier release has left the agentHash of a container instance out of its snapshot: this replica isn't \
@@ -229,6 +319,7 @@ impl StateMachine for Machine {
         if led.is_some() && led != self.last_led {
             self.metrics.raft.leader_changes.inc();
             self.last_led = led;
+            self.state.set_replaying_after_loss(false);
         }
         if !self.leads {
             self.new_dirty.clear();

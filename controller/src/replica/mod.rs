@@ -4,3 +4,5 @@ pub(crate) mod disk;
 mod disk_probe;
 pub(crate) mod events;
 pub(crate) mod machine;
+pub(crate) mod repairs;
+mod rescue;

@@ -39,6 +39,10 @@ impl Host for Core {
         self.arc()
     }
 
+    async fn await_repairs(&self) {
+        self.await_repair_attempt().await;
+    }
+
     fn services(&self) -> &Services {
         &self.services
     }

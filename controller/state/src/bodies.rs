@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use imbl::OrdSet;
 
-use crate::containment::{catch, escalate};
+use crate::containment::catch;
 use crate::document::DocumentKind;
 use crate::key::DocumentKey;
 use crate::row::DocumentRow;
@@ -49,6 +49,15 @@ pub enum Body {
     InMemory(Arc<[u8]>),
     /// Only the bodies of [bulky](crate::Document::IS_BULKY) documents move here.
     Stored(Arc<StoredBody>),
+    /// The body was [damaged](crate::damage), and no controller had another copy.
+    Lost(LostBody),
+}
+
+/// What remains of a body. The row keeps its digest, so that replicas may notice the loss at different times.
+#[derive(Debug, Clone, Copy)]
+pub struct LostBody {
+    pub(crate) size: u32,
+    pub(crate) digest: u64,
 }
 
 /// A body in a store, with the facts that are needed without reading it.
@@ -69,14 +78,20 @@ impl Drop for StoredBody {
 }
 
 impl Body {
-    /// The message. If the store has lost it, this unwinds past all containment, because a replica that treated the document as absent
-    /// would differ from the others.
+    /// The message, unless it is damaged or lost.
     #[must_use]
-    pub fn bytes(&self) -> Cow<'_, [u8]> {
+    pub fn read(&self) -> Option<Cow<'_, [u8]>> {
         match self {
-            Self::InMemory(bytes) => Cow::Borrowed(bytes),
-            Self::Stored(stored) => Cow::Owned(stored.store.read(stored.place).unwrap_or_else(|| escalate())),
+            Self::InMemory(bytes) => Some(Cow::Borrowed(bytes)),
+            Self::Stored(stored) => stored.store.read(stored.place).map(Cow::Owned),
+            Self::Lost(_) => None,
         }
+    }
+
+    /// Where the body is, if it is in a store.
+    #[must_use]
+    pub fn place(&self) -> Option<Place> {
+        self.stored().map(|stored| stored.place)
     }
 
     /// The length of the message.
@@ -85,12 +100,13 @@ impl Body {
         match self {
             Self::InMemory(bytes) => bytes.len(),
             Self::Stored(stored) => stored.place.size as usize,
+            Self::Lost(lost) => lost.size as usize,
         }
     }
 
     pub(crate) fn stored(&self) -> Option<&StoredBody> {
         match self {
-            Self::InMemory(_) => None,
+            Self::InMemory(_) | Self::Lost(_) => None,
             Self::Stored(stored) => Some(stored),
         }
     }
@@ -110,7 +126,7 @@ pub(crate) struct Unmoved {
 
 impl Unmoved {
     pub(crate) fn add(&mut self, row: &DocumentRow) {
-        if row.body.stored().is_none() && self.keys.insert(row.key.clone()).is_none() {
+        if matches!(row.body, Body::InMemory(_)) && self.keys.insert(row.key.clone()).is_none() {
             self.bytes += row.body.size();
         }
     }
@@ -184,7 +200,7 @@ impl Moved {
 
     /// Each row comes with whether it has secondary keys.
     fn write(&mut self, store: &Arc<dyn BodyStore>, rows: Vec<(Arc<DocumentRow>, bool)>) {
-        let bodies: Vec<Cow<'_, [u8]>> = rows.iter().map(|(row, _)| row.body.bytes()).collect();
+        let bodies: Vec<Cow<'_, [u8]>> = rows.iter().map(|(row, _)| row.bytes()).collect();
         let Some(places) = store.write(&bodies.iter().map(AsRef::as_ref).collect::<Vec<_>>()) else {
             self.left.extend(rows.into_iter().map(|(row, _)| row));
             return;

@@ -43,7 +43,7 @@ impl BulkImport {
     pub(crate) fn take(&mut self, state: &mut State, documents: Vec<wire::DocumentRow>) -> Vec<wire::DocumentRow> {
         let mut others = Vec::new();
         for document in documents {
-            let Some(kind) = self.kind(&document.kind) else {
+            let Some(kind) = self.kind(&document.kind).filter(|_| document.lost.is_none()) else {
                 others.push(document);
                 continue;
             };

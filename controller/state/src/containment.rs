@@ -14,6 +14,7 @@ use drydock_model::error::{AwsError, ExceptionName};
 use drydock_proto::control::ServiceProblem;
 
 use crate::codec;
+use crate::damage::Damaged;
 use crate::key::Millis;
 use crate::outcome::{Applied, Halt};
 use crate::query::Query;
@@ -35,21 +36,14 @@ pub fn internal_failure() -> AwsError {
     AwsError::new(Origin::Machine, ExceptionName::Server, "The request failed because of a defect in Drydock.")
 }
 
-/// Runs a service's code, which must leave nothing half changed that is used afterwards.
+/// Runs a service's code, which must leave nothing half changed that is used afterwards. [`Damaged`] passes, because only this replica
+/// has that fault.
 ///
 /// # Errors
 /// The payload of its panic.
 pub fn catch<T>(code: impl FnOnce() -> T) -> Result<T, Box<dyn Any + Send>> {
     catch_unwind(AssertUnwindSafe(code))
-        .map_err(|payload| if payload.is::<LocalFault>() { escalate() } else { payload })
-}
-
-/// The payload of [`escalate`].
-struct LocalFault;
-
-/// Unwinds past every [`catch`], for a fault that only this replica has.
-pub(crate) fn escalate() -> ! {
-    resume_unwind(Box::new(LocalFault))
+        .map_err(|payload| if payload.is::<Damaged>() { resume_unwind(payload) } else { payload })
 }
 
 /// The entries that were applied since the state was last published.
@@ -76,21 +70,32 @@ impl Batch {
     /// Like [`State::apply_bytes`], but a panic in a service only adds to [`Applied::panics`].
     ///
     /// # Errors
-    /// Any other [`Halt`].
+    /// Any other [`Halt`]. After [`Halt::Damaged`], the state is as before the entry, which can be applied again.
     pub fn apply(&mut self, state: &mut State, index: u64, term: u64, payload: &[u8]) -> Result<Applied, Halt> {
         let result = state.apply_bytes(index, term, payload);
-        if !matches!(result, Err(Halt::Panic { .. })) {
+        if !matches!(result, Err(Halt::Panic { .. } | Halt::Damaged { .. })) {
             self.entries.push(Entry { index, term, payload: payload.to_vec() });
             return result;
         }
-        *state = self.published.clone();
-        for entry in &self.entries {
-            state.apply_bytes(entry.index, entry.term, &entry.payload)?;
-        }
+        self.rewind(state)?;
         let (envelope, invocation) = codec::decode_invoked(index, payload)?;
-        let applied = state.apply_entry(index, term, &envelope, OnPanic::Undo)?;
+        let applied = state.apply_entry(index, term, &envelope, OnPanic::Undo);
+        let applied = applied.inspect_err(|_| state.clone_from(&self.published))?;
         *self = Self::after(state);
         Ok(Applied { invocation, ..applied })
+    }
+
+    /// Returns to the state after the last whole entry.
+    fn rewind(&mut self, state: &mut State) -> Result<(), Halt> {
+        state.clone_from(&self.published);
+        for entry in &self.entries {
+            state.apply_bytes(entry.index, entry.term, &entry.payload).map_err(|halt| Halt::Contradiction {
+                index: entry.index,
+                what: format!("the entry can't be applied a second time: {halt}"),
+            })?;
+        }
+        *self = Self::after(state);
+        Ok(())
     }
 }
 

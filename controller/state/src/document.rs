@@ -8,6 +8,7 @@ use crate::KindName;
 use crate::apply::{Apply, ClockShift};
 use crate::bodies::{Body, Unmoved};
 use crate::containment::catch;
+use crate::damage::{Damage, reading};
 use crate::key::DocumentKey;
 use crate::row::DocumentRow;
 use crate::table::Table;
@@ -35,6 +36,18 @@ pub trait Document: prost::Message + Default {
     fn is_affected_by(_shift: &ClockShift) -> bool {
         true
     }
+
+    /// What readers get in place of a bulky document that is [lost](crate::damage), and whose message had `size` bytes.
+    #[must_use]
+    fn stand_in(_name: &str, _size: usize) -> Option<Self> {
+        None
+    }
+
+    /// Names a document for people, if its name wouldn't tell them enough.
+    #[must_use]
+    fn describe(_state: &State, _scope: &Scope, _name: &str) -> Option<String> {
+        None
+    }
 }
 
 /// A kind of documents, as a service exports it.
@@ -47,6 +60,7 @@ pub struct DocumentKind {
     pub(crate) shifted: fn(&DocumentRow, &ClockShift) -> Option<Vec<u8>>,
     keys: fn(&DocumentRow) -> Vec<String>,
     is_decodable: fn(&DocumentRow) -> bool,
+    describe: fn(&State, &Scope, &str) -> Option<String>,
 }
 
 impl DocumentKind {
@@ -57,12 +71,13 @@ impl DocumentKind {
             name: D::KIND,
             is_bulky: D::IS_BULKY,
             shifted: |row, shift| {
-                let mut document = D::is_affected_by(shift).then(|| read::<D>(row))??;
+                let mut document = (D::is_affected_by(shift) && !row.is_lost()).then(|| read::<D>(row))??;
                 document.shift_times(shift);
                 Some(document.encode_to_vec())
             },
             keys: keys_of::<D>,
             is_decodable: |row| read::<D>(row).is_some(),
+            describe: D::describe,
         }
     }
 
@@ -228,7 +243,16 @@ impl State {
     #[must_use]
     pub fn describe_document(&self, key: &DocumentKey) -> String {
         let region = self.scope(key.scope).map_or("no region", |scope| &scope.region);
+        if let Some((kind, scope)) = self.kind_of(key).zip(self.scope(key.scope))
+            && let Some(description) = (kind.describe)(self, scope, &key.name)
+        {
+            return format!("{description} in {region}");
+        }
         format!("the document {} \"{:.200}\" in {region}", &*key.kind, key.name.replace(char::is_control, "/"))
+    }
+
+    pub(crate) fn kind_of(&self, key: &DocumentKey) -> Option<&'static DocumentKind> {
+        self.other_services()?.kinds().into_iter().find(|kind| *kind.name == *key.kind)
     }
 
     /// Derives the index of secondary keys from all documents, and notes those that can't be decoded.
@@ -236,8 +260,17 @@ impl State {
         self.index.document_keys.clear();
         self.index.undecodable.clear();
         self.index.unmoved = Unmoved::default();
+        self.index.damage = Damage::default();
         for (row, kind) in with_kinds(&self.documents, kinds) {
-            let Ok(Some(keys)) = catch(|| kind.keys_if_decodable(row)) else {
+            if row.is_lost() {
+                self.index.damage.lost.insert(row.key.clone());
+                continue;
+            }
+            let Ok(keys) = reading(|| catch(|| kind.keys_if_decodable(row))) else {
+                self.index.damage.unindexed.insert(row.key.clone());
+                continue;
+            };
+            let Ok(Some(keys)) = keys else {
                 self.index.undecodable.insert(row.key.clone());
                 continue;
             };
@@ -256,6 +289,9 @@ impl State {
             None => self.documents.remove(key),
         };
         if kind.is_bulky {
+            if old.as_ref().is_some_and(|row| row.is_lost()) {
+                self.index.damage.lost.remove(key);
+            }
             old.iter().for_each(|row| self.index.unmoved.remove(row));
             new.iter().for_each(|row| self.index.unmoved.add(row));
         }
@@ -275,14 +311,17 @@ impl State {
         })
     }
 
-    fn document_key<D: Document>(&self, scope: &Scope, name: &str) -> Option<DocumentKey> {
+    pub(crate) fn document_key<D: Document>(&self, scope: &Scope, name: &str) -> Option<DocumentKey> {
         Some(DocumentKey { scope: self.scope_id(scope)?, kind: KindName::Known(D::KIND), name: name.into() })
     }
 }
 
 /// A document that can't be decoded counts as absent, so that it breaks no list and can be replaced. `status` names it.
 pub(crate) fn read<D: Document>(row: &DocumentRow) -> Option<D> {
-    D::decode(&*row.body.bytes()).ok()
+    if row.is_lost() {
+        return D::stand_in(&row.key.name, row.body.size());
+    }
+    D::decode(&*row.bytes()).ok()
 }
 
 impl Apply<'_> {

@@ -77,6 +77,7 @@ pub(crate) struct Indices {
     /// The documents of a snapshot that aren't messages of their kind.
     pub(crate) undecodable: OrdSet<DocumentKey>,
     pub(crate) unmoved: crate::bodies::Unmoved,
+    pub(crate) damage: crate::damage::Damage,
     pub(crate) scope_ids: OrdMap<Arc<Scope>, ScopeId>,
     pub(crate) cluster_names: OrdMap<(ScopeId, Arc<str>), ClusterId>,
     /// Clusters whose figures somebody wants to see.

@@ -29,6 +29,7 @@ mod checkpoints;
 pub mod codec;
 pub mod command;
 pub mod containment;
+pub mod damage;
 pub mod deleted_providers;
 mod document;
 mod ebs;

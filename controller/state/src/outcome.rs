@@ -146,6 +146,15 @@ pub enum Halt {
         /// The work, in words.
         subject: String,
     },
+    /// The entry needs a body that is [damaged](crate::damage) on this replica, and the state is half changed.
+    /// [`crate::containment::Batch`] undoes that.
+    #[error("entry {index} needs the document {key:?}, which is damaged")]
+    Damaged {
+        /// Of the entry.
+        index: u64,
+        /// The document.
+        key: crate::key::DocumentKey,
+    },
     /// The state contradicts itself: a defect of ours.
     #[error("the state contradicts itself at index {index}: {what}")]
     Contradiction {

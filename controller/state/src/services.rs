@@ -251,6 +251,11 @@ pub trait Integration: Sync {
         Vec::new()
     }
 
+    /// Names the resources that need any of these blobs, for people. Every service is asked.
+    fn users_of_blobs(&self, state: &State, digests: &std::collections::BTreeSet<String>) -> Vec<String> {
+        Vec::new()
+    }
+
     /// The sealed values in the service's documents. Every service is asked.
     fn sealed(&self, state: &State) -> Vec<Sealed> {
         Vec::new()

@@ -35,9 +35,14 @@ pub(crate) trait Row: EncodedRow + Clone + Debug + PartialEq {
         self.encode_fixed().map_or(0, |fixed| digest_of(Self::TABLE, &fixed))
     }
 
-    /// The digest of a row whose body is on the disk.
+    /// The digest of a row whose body isn't in memory.
     fn stored_digest(&self) -> Option<u64> {
         None
+    }
+
+    /// Whether the row's body is on the disk.
+    fn is_stored(&self) -> bool {
+        false
     }
 
     /// Its digest, with that of those parts.
@@ -189,6 +194,7 @@ macro_rules! row {
 
 mod rows {
     use super::Row;
+    use crate::bodies::Body;
     use crate::key::{
         CapacityProviderKey, ClusterId, DefinitionKey, DeploymentKey, DocumentKey, FamilyKey, InstanceKey, LogGroupKey,
         LogStreamKey, ParameterKey, RevisionKey, ScalingKey, SecretKey, ServiceKey, SubnetKey, TaskId, TaskSetKey,
@@ -232,7 +238,15 @@ mod rows {
         }
 
         fn stored_digest(&self) -> Option<u64> {
-            self.body.stored().map(|stored| stored.digest)
+            match &self.body {
+                Body::InMemory(_) => None,
+                Body::Stored(stored) => Some(stored.digest),
+                Body::Lost(lost) => Some(lost.digest),
+            }
+        }
+
+        fn is_stored(&self) -> bool {
+            self.body.stored().is_some()
         }
     }
 }

@@ -33,7 +33,7 @@ pub(crate) enum StoredRows {
 
 /// `one` is a message with one empty row of this table.
 fn feed<'a, R: Row>(table: &'a Table<R>, one: &wire::Rows, stored: StoredRows) -> Feed<'a> {
-    let mut rows = table.iter().filter(move |row| stored == StoredRows::Read || row.stored_digest().is_none());
+    let mut rows = table.iter().filter(move |row| stored == StoredRows::Read || !row.is_stored());
     // An empty row is its key, and that it has no bytes.
     let mut key = one.encode_to_vec();
     key.pop();

@@ -90,7 +90,14 @@ impl Copies {
         let before = copied.state.all_documents();
         let after = wanted.state.all_documents();
         let mut checked = BTreeSet::new();
-        for document in after.changed_since(&before).filter(|document| *document.kind == *TableItem::KIND) {
+        // A lost item wasn't loaded, and doesn't count as changed in a version from before its loss.
+        let unloaded = copied
+            .state
+            .lost_documents()
+            .filter(|key| wanted.state.document_row(key).is_some_and(|row| !row.is_lost()));
+        for document in
+            after.changed_since(&before).chain(unloaded).filter(|document| *document.kind == *TableItem::KIND)
+        {
             let Some((table_id, key)) = store::split_name(&document.name) else { continue };
             let alias = alias(table_id);
             let Some(copy) = self.tables.get_mut(&alias) else { continue };
@@ -102,7 +109,8 @@ impl Copies {
                 copy.outdated.insert(key.to_owned());
             } else if let Some(item) = store::item(&copied.state, &copy.scope, table_id, key) {
                 copy.outdated.remove(key);
-                database.remove(&alias, &copy.layout, &item.json)?;
+                let json = if item.is_lost() { copy.layout.attributes_of(key).to_string() } else { item.json };
+                database.remove(&alias, &copy.layout, &json)?;
             }
         }
         Ok(())
@@ -135,7 +143,9 @@ impl TableCopy {
         };
         let mut items = Vec::new();
         if let Some(first_key) = self.unread_from.take() {
-            for (key, item) in store::items(state, &self.scope, &self.id, &first_key) {
+            for (key, item) in
+                store::items(state, &self.scope, &self.id, &first_key).filter(|(_, item)| !item.is_lost())
+            {
                 if is_full(&items) {
                     self.unread_from = Some(key.to_owned());
                     break;
@@ -148,7 +158,9 @@ impl TableCopy {
         while !is_full(&items)
             && let Some(key) = self.outdated.pop_first()
         {
-            items.extend(store::item(state, &self.scope, &self.id, &key).map(|item| item.json));
+            items.extend(
+                store::item(state, &self.scope, &self.id, &key).filter(|item| !item.is_lost()).map(|item| item.json),
+            );
         }
         items
     }

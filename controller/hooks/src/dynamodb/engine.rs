@@ -119,5 +119,7 @@ impl Engine {
 }
 
 fn stored(plan: &Plan, state: &State, target: &Target, key: &str) -> Option<String> {
-    store::item(state, &plan.scope, &target.definition.table_id, key).map(|item| item.json)
+    let item = store::item(state, &plan.scope, &target.definition.table_id, key)?;
+    // Only a request that overwrites a lost item gets here. The engine deletes nothing unless it has an item.
+    Some(if item.is_lost() { target.definition.layout.attributes_of(key).to_string() } else { item.json })
 }

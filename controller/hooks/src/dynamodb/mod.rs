@@ -32,6 +32,7 @@ use worker::{Home, Worker};
 use crate::host::answers::{Answer, unexpected};
 use crate::host::caller::Caller;
 use crate::host::calls::TypedCall;
+use crate::host::damage::with_repairs;
 use crate::host::errors::ApiError;
 use crate::host::view::Version;
 use crate::{Client, Hooks, Host, Lane};
@@ -140,8 +141,10 @@ impl DynamoDb {
         if let Some(preview) = self.preview(host, request, &caller.scope).await? {
             return respond(request, preview.response?).map(Some);
         }
-        let plan = plan(host, request, caller).await?;
-        respond(request, self.evaluate(plan, host.view().now()).await?.response?).map(Some)
+        // A plan may hold on to its version of the state, which a repair doesn't change.
+        let evaluate = || async move { self.evaluate(plan(host, request, caller).await?, host.view().now()).await };
+        let evaluation = with_repairs(host, evaluate).await?;
+        respond(request, evaluation.response?).map(Some)
     }
 }
 
@@ -186,7 +189,7 @@ impl Hooks for DynamoDb {
                 return respond(request, response).map(Some);
             }
         }
-        respond(request, self.write(host, request, caller).await?).map(Some)
+        respond(request, with_repairs(host, || Box::pin(self.write(host, request, caller))).await?).map(Some)
     }
 
     fn lane(&self, operation: &str, _: &Value) -> Option<Lane> {
@@ -205,6 +208,7 @@ impl Hooks for DynamoDb {
         if let Some(preview) = self.preview(host, request, &caller.scope).await? {
             preview.response?;
         }
-        self.command_for_timer(host, request, caller).await.map(Some)
+        let request = &*request;
+        with_repairs(host, || Box::pin(self.command_for_timer(host, request, caller))).await.map(Some)
     }
 }

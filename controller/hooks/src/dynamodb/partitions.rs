@@ -12,14 +12,8 @@ use serde_json::Value;
 const ITEMS_MAX: usize = 200;
 const BYTES_MAX: usize = 1_024 * 1_024;
 
-/// The keys of all items that a Query can return, if they are few.
-pub(super) fn keys_for_query(
-    state: &State,
-    scope: &Scope,
-    table: &Definition,
-    query: &Value,
-) -> Option<BTreeSet<String>> {
-    let layout = &table.layout;
+/// The starts of the keys of all items that a Query can return. `None` if it can return items of any partition.
+pub(super) fn prefixes(layout: &Layout, query: &Value) -> Option<Vec<String>> {
     let is_local = |name: &str| {
         layout
             .local_secondary_indexes
@@ -30,10 +24,20 @@ pub(super) fn keys_for_query(
     if layout.key_schema.first()?.key_type != "HASH" || !query["IndexName"].as_str().is_none_or(is_local) {
         return None;
     }
+    Some(values_in(query).filter_map(Layout::partition_prefix).collect())
+}
+
+/// The keys with these starts, if they are few.
+pub(super) fn few_keys(
+    state: &State,
+    scope: &Scope,
+    table: &Definition,
+    prefixes: &[String],
+) -> Option<BTreeSet<String>> {
     let mut keys = BTreeSet::new();
     let mut bytes = 0;
-    for prefix in values_in(query).filter_map(Layout::partition_prefix) {
-        for (key, size) in store::keys_and_sizes(state, scope, &table.table_id, &prefix) {
+    for prefix in prefixes {
+        for (key, size) in store::keys_and_sizes(state, scope, &table.table_id, prefix) {
             keys.insert(key.to_owned());
             bytes += size;
             if keys.len() > ITEMS_MAX || bytes > BYTES_MAX {

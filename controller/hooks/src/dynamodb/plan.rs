@@ -9,7 +9,7 @@ use drydock_kit::Origin::{Aws, Gap};
 use drydock_kit::{AwsError, Scope, State, hex, refused};
 use drydock_storage::dynamodb::commit::{Commit, TableCommit};
 use drydock_storage::dynamodb::definition::{Definition, Index, Layout};
-use drydock_storage::dynamodb::{access, adoption, store};
+use drydock_storage::dynamodb::{access, adoption, lost, store};
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
@@ -44,6 +44,10 @@ pub(super) struct Plan {
 pub(super) struct Target {
     pub(super) definition: Definition,
     pub(super) keys: BTreeSet<String>,
+    /// Those of the keys whose present items don't matter.
+    overwritten: BTreeSet<String>,
+    /// For a Query within partitions, the starts of their keys.
+    partitions: Option<Vec<String>>,
     /// For each index that the engine can't have, the index whose name differs only in case.
     name_conflicts: BTreeMap<String, String>,
 }
@@ -97,15 +101,21 @@ impl Plan {
             if let Some(target) = plan.look_up(state, access.table) {
                 check_index_name(&target.name_conflicts, access.index)?;
                 checks::projection(&target.definition.layout, &request)?;
-                let keys = access.keys.into_iter().flatten();
-                target.keys.extend(keys.filter_map(|key| target.definition.layout.key_of(key)));
+                let only_overwrites = access.only_overwrites();
+                for key in access.keys.into_iter().flatten().filter_map(|key| target.definition.layout.key_of(key)) {
+                    target.overwritten.extend(only_overwrites.then(|| key.clone()));
+                    target.keys.insert(key);
+                }
+                if operation == "Query" {
+                    target.partitions = partitions::prefixes(&target.definition.layout, &request);
+                }
             }
         }
-        if operation == "Query"
-            && plan.has_large_table
+        if plan.has_large_table
             && let Some(target) = plan.tables.values_mut().next()
+            && let Some(prefixes) = &target.partitions
             && !adoption::is_needed(state, scope, &target.definition)
-            && let Some(keys) = partitions::keys_for_query(state, scope, &target.definition, &request)
+            && let Some(keys) = partitions::few_keys(state, scope, &target.definition, prefixes)
         {
             target.keys = keys;
             plan.is_keyed = true;
@@ -137,7 +147,14 @@ impl Plan {
                 store::table_bytes(state, &self.scope, &definition.table_id) > SMALL_TABLE_BYTES_MAX;
             let alias = alias(&definition.table_id);
             self.aliases.insert(reference.to_owned(), alias.clone());
-            self.tables.entry(alias).or_insert(Target { definition, keys: BTreeSet::new(), name_conflicts });
+            let (keys, overwritten) = Default::default();
+            self.tables.entry(alias).or_insert(Target {
+                definition,
+                keys,
+                overwritten,
+                partitions: None,
+                name_conflicts,
+            });
         }
         self.tables.get_mut(self.aliases.get(reference)?)
     }
@@ -162,16 +179,34 @@ impl Plan {
         locks
     }
 
+    /// Fails if the result may depend on an item that a damaged disk has lost.
+    pub(super) fn check_lost_items(&self, state: &State) -> Result<(), AwsError> {
+        for target in self.tables.values() {
+            let is_needed = |key: &&str| match &target.partitions {
+                _ if self.is_keyed => target.keys.contains(*key) && !target.overwritten.contains(*key),
+                Some(prefixes) => prefixes.iter().any(|prefix| key.starts_with(prefix)),
+                None => true,
+            };
+            if let Some(key) = lost::keys(state, &self.scope, &target.definition.table_id).find(is_needed) {
+                return Err(lost::error(&target.definition, key));
+            }
+        }
+        Ok(())
+    }
+
     /// A commit without effects, with the versions of everything that the request can read.
     pub(super) fn versions(&self, state: &State) -> Commit {
         let mut commit = Commit::default();
         for Target { definition, keys, .. } in self.tables.values() {
             let id = &definition.table_id;
-            let version_of = |key: &str| store::item(state, &self.scope, id, key).map(|item| item.version);
+            let version_of = |key: &String| match store::item(state, &self.scope, id, key) {
+                Some(item) if item.is_lost() => None,
+                item => Some((key.clone(), item.map(|item| item.version))),
+            };
             let table = TableCommit {
                 id: id.clone(),
                 version: (!self.is_keyed).then(|| store::contents(state, &self.scope, id).version),
-                read: keys.iter().map(|key| (key.clone(), version_of(key))).collect(),
+                read: keys.iter().filter_map(version_of).collect(),
                 writes: Vec::new(),
             };
             commit.tables.insert(definition.table_name.clone(), table);

@@ -8,6 +8,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use drydock_kit::AwsError;
+use drydock_state::damage::{Damaged, reading};
 use tokio::sync::oneshot;
 
 use super::database::{aws_error, fault};
@@ -26,7 +27,12 @@ const STACK_BYTES: usize = 128 * 1_024 * 1_024;
 struct Job {
     plan: Arc<Plan>,
     version: Arc<Version>,
-    reply: oneshot::Sender<Result<Evaluation, AwsError>>,
+    reply: oneshot::Sender<Result<Evaluation, Failure>>,
+}
+
+enum Failure {
+    Engine(AwsError),
+    Damaged(Damaged),
 }
 
 /// Where an engine has its database.
@@ -63,7 +69,11 @@ impl Worker {
         let (reply, evaluation) = oneshot::channel();
         let sent = self.queue()?.try_send(Job { plan, version, reply });
         sent.map_err(|_| ApiError::Overloaded("too many requests wait for DynamoDB's engine".to_owned()))?;
-        Ok(evaluation.await.map_err(|_| aws_error(fault("the engine has stopped")))??)
+        evaluation.await.map_err(|_| aws_error(fault("the engine has stopped")))?.map_err(|failure| match failure {
+            Failure::Engine(error) => error.into(),
+            // As if the request's own task had read the item.
+            Failure::Damaged(damaged) => damaged.unwind(),
+        })
     }
 
     fn queue(&self) -> Result<SyncSender<Job>, ApiError> {
@@ -112,8 +122,11 @@ fn take_turns(engine: &mut Option<Engine>, home: &mut Home, jobs: Vec<Job>) -> V
 }
 
 /// `None` while the job's tables are being copied. An engine that fails or panics isn't put back.
-fn take_turn(kept: &mut Option<Engine>, home: &mut Home, job: &Job) -> Result<Option<Evaluation>, AwsError> {
-    let result = catch_unwind(AssertUnwindSafe(|| {
+fn take_turn(kept: &mut Option<Engine>, home: &mut Home, job: &Job) -> Result<Option<Evaluation>, Failure> {
+    if let Err(lost) = job.plan.check_lost_items(&job.version.state) {
+        return Ok(Some(Evaluation { response: Err(lost), writes: Vec::new() }));
+    }
+    let turn = || {
         let mut engine = kept.take().map_or_else(|| Engine::new(home.file()), Ok)?;
         let is_ready = engine.prepare(&job.plan, &job.version)?;
         let evaluation = is_ready.then(|| engine.evaluate(&job.plan, &job.version)).transpose()?;
@@ -125,6 +138,7 @@ fn take_turn(kept: &mut Option<Engine>, home: &mut Home, job: &Job) -> Result<Op
             *kept = Some(engine);
         }
         Ok(evaluation)
-    }));
-    result.unwrap_or_else(|_| Err(fault("it has panicked"))).map_err(aws_error)
+    };
+    let result = catch_unwind(AssertUnwindSafe(|| reading(turn))).unwrap_or_else(|_| Ok(Err(fault("it has panicked"))));
+    result.map_err(Failure::Damaged)?.map_err(|error| Failure::Engine(aws_error(error)))
 }

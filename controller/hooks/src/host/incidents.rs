@@ -2,24 +2,32 @@
 //! write that fails must change nothing.
 
 use std::collections::{BTreeSet, VecDeque};
+use std::fmt::Debug;
 use std::panic::{AssertUnwindSafe, resume_unwind};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use drydock_kit::PROBLEM_SHOWN_MS;
 use drydock_proto::control::ServiceProblem;
 use drydock_state::containment::{internal_failure, panic_problem};
+use drydock_state::damage::Damaged;
 use drydock_state::{DocumentKey, State};
 use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
 use tokio::task::JoinError;
 use tokio::time::Instant;
 
+use crate::host::damage::unrepaired;
 use crate::host::errors::ApiError;
 use crate::limits::{PANIC_PAUSE, PROBLEMS_OF_A_KIND_MAX};
 
 #[derive(Debug, Default)]
 pub struct Incidents(Mutex<Records>);
+
+/// Knows problems that last until something is done about them.
+pub trait Lasting: Debug + Send + Sync {
+    fn problems(&self) -> Vec<ServiceProblem>;
+}
 
 #[derive(Debug, Default)]
 struct Records {
@@ -27,6 +35,7 @@ struct Records {
     recent: VecDeque<(Instant, ServiceProblem)>,
     parked: Vec<DocumentKey>,
     panics: u64,
+    lasting: Vec<Arc<dyn Lasting>>,
 }
 
 impl Incidents {
@@ -52,6 +61,10 @@ impl Incidents {
         self.records().parked = documents.iter().take(PROBLEMS_OF_A_KIND_MAX).cloned().collect();
     }
 
+    pub fn include(&self, source: Arc<dyn Lasting>) {
+        self.records().lasting.push(source);
+    }
+
     pub fn panics(&self) -> u64 {
         self.records().panics
     }
@@ -66,7 +79,8 @@ impl Incidents {
             ServiceProblem { kind: "parked".to_owned(), message, is_fault: true, resource: None }
         });
         let recent = records.recent.iter().filter(|(at, _)| at.elapsed() < Duration::from_millis(PROBLEM_SHOWN_MS));
-        parked.chain(recent.map(|(_, problem)| problem.clone())).collect()
+        let lasting = records.lasting.iter().flat_map(|source| source.problems());
+        lasting.chain(parked).chain(recent.map(|(_, problem)| problem.clone())).collect()
     }
 
     /// Turns a panic in the handling of one request into that request's failure.
@@ -75,16 +89,23 @@ impl Incidents {
         operation: &str,
         work: impl Future<Output = Result<T, ApiError>>,
     ) -> Result<T, ApiError> {
-        AssertUnwindSafe(work).catch_unwind().await.unwrap_or_else(|_| {
+        AssertUnwindSafe(work).catch_unwind().await.unwrap_or_else(|payload| {
+            if payload.is::<Damaged>() {
+                return Err(unrepaired());
+            }
             self.note_panic(&format!("a call of {operation}"));
             Err(internal_failure().into())
         })
     }
 
-    /// Runs a service's loop until it returns, and starts it again after each panic.
+    /// Runs a service's loop until it returns, and starts it again after each panic and each damaged body.
     pub async fn keep_running<'a>(&self, packages: &[&str], start: impl Fn() -> BoxFuture<'a, ()>) {
-        while AssertUnwindSafe(start()).catch_unwind().await.is_err() {
-            self.note_panic(&format!("the background work of {}", packages.join(" and ")));
+        while let Err(is_damage) =
+            AssertUnwindSafe(start()).catch_unwind().await.map_err(|payload| payload.is::<Damaged>())
+        {
+            if !is_damage {
+                self.note_panic(&format!("the background work of {}", packages.join(" and ")));
+            }
             tokio::time::sleep(PANIC_PAUSE).await;
         }
     }
@@ -92,7 +113,7 @@ impl Incidents {
 
 /// The result of a loop's own task. The task's panic becomes the loop's, so that it is reported and the loop starts afresh.
 pub(crate) fn joined<T>(result: Result<T, JoinError>) -> T {
-    result.unwrap_or_else(|error| resume_unwind(Box::new(error)))
+    result.unwrap_or_else(|error| resume_unwind(error.try_into_panic().unwrap_or_else(|error| Box::new(error))))
 }
 
 #[cfg(test)]

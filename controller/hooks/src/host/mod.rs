@@ -5,6 +5,7 @@ pub mod blobs;
 pub mod caller;
 pub(crate) mod calls;
 pub mod clock;
+pub mod damage;
 pub mod errors;
 pub mod incidents;
 pub mod invocations;
@@ -71,6 +72,8 @@ pub trait Host: Send + Sync {
     async fn read_strong(&self) -> Result<Arc<Version>, ApiError>;
     /// Tries briefly to get such a version.
     async fn catch_up(&self);
+    /// Waits for the end of an attempt to repair the damaged bodies that reads have met.
+    async fn await_repairs(&self);
     /// Answers a read from such a version.
     async fn read(&self, request: Request, caller: &Caller) -> Result<Answer, ApiError>;
     /// Carries out a write, wherever the leader is.

@@ -183,6 +183,22 @@ impl Integration for Functions {
         let zips = in_functions.chain(layers.filter_map(|layer| layer.code));
         zips.map(|zip| zip.digest).filter(|digest| !digest.is_empty()).collect()
     }
+
+    fn users_of_blobs(&self, state: &State, digests: &std::collections::BTreeSet<String>) -> Vec<String> {
+        let mut users = Vec::new();
+        for scope in state.scopes() {
+            for (name, version) in state.documents_from::<LambdaVersion>(scope, "", "") {
+                let is_user =
+                    version.code.iter().chain(version.layers.values()).any(|zip| digests.contains(&zip.digest));
+                users.extend(is_user.then(|| format!("the code of the function {name} in {}", scope.region)));
+            }
+            for (name, layer) in state.documents_from::<LambdaLayerVersion>(scope, "", "") {
+                let is_user = layer.code.is_some_and(|zip| digests.contains(&zip.digest));
+                users.extend(is_user.then(|| format!("the code of the layer {name} in {}", scope.region)));
+            }
+        }
+        users
+    }
 }
 
 /// Lambda's exception for a wrong value.

@@ -1,6 +1,8 @@
 //! What controllers ask the state about images and objects, whose bytes they keep outside of it: which bytes are still wanted, and what
 //! an image's name means. Changes nothing.
 
+use std::collections::BTreeSet;
+
 pub use drydock_kit::blobs::{BLOB_BYTES_MAX, Blob};
 use drydock_kit::table::{Members, Records, Row};
 use drydock_kit::{AwsError, Integration, Query, Scope, ServiceProblem, State};
@@ -35,7 +37,7 @@ pub(crate) struct Stored;
 
 impl Integration for Stored {
     fn problems(&self, query: &Query<'_>) -> Vec<ServiceProblem> {
-        [s3::notifications::problems(query), dynamodb::room::problems(query)].concat()
+        [s3::notifications::problems(query), dynamodb::room::problems(query), dynamodb::lost::problems(query)].concat()
     }
 
     fn blobs(&self, state: &State) -> Vec<String> {
@@ -47,6 +49,21 @@ impl Integration for Stored {
             all.extend(s3::blobs(&records).map(|blob| blob.digest));
         }
         all
+    }
+
+    fn users_of_blobs(&self, state: &State, digests: &BTreeSet<String>) -> Vec<String> {
+        let mut users = Vec::new();
+        for scope in state.scopes() {
+            let records = of_ecr(state, scope);
+            for (name, Layer { blob, .. }) in
+                Layer::under(&records, "").filter(|(_, layer)| digests.contains(&layer.blob.digest))
+            {
+                let repository = name.split_once('\0').map_or(&*name, |(repository, _)| repository);
+                users.push(format!("the layer {} of the repository {repository} in {}", blob.digest, scope.region));
+            }
+            users.extend(s3::users_of_blobs(&records, &|blob| digests.contains(&blob.digest)));
+        }
+        users
     }
 }
 

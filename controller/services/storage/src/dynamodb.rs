@@ -10,6 +10,7 @@ mod destinations;
 mod events;
 mod expression;
 mod items;
+pub mod lost;
 mod reserved;
 mod resource_types;
 pub(crate) mod restrictions;

@@ -254,9 +254,12 @@ fn get_records(records: &Records<'_>, fields: &Members) -> Answered {
     check_kept(&shard, position)?;
     let mut page = Vec::new();
     let mut bytes = 0;
-    for stored in shard.records(records.state, records.scope, position).take(limit) {
+    for stored in shard.records_and_gaps(records.state, records.scope, position).take(limit) {
+        if stored.is_gap() && page.is_empty() {
+            return Err(shard.gap_error(&stored));
+        }
         bytes += stored.data.len();
-        if bytes > RECORD_BYTES_MAX && !page.is_empty() {
+        if stored.is_gap() || (bytes > RECORD_BYTES_MAX && !page.is_empty()) {
             break;
         }
         let mut record = parse(&stored.data)?;
@@ -268,7 +271,7 @@ fn get_records(records: &Records<'_>, fields: &Members) -> Answered {
         page.push(record);
         position = stored.position + 1;
     }
-    let goes_on = shard.is_open() || shard.first_record_from(records.state, records.scope, position).is_some();
+    let goes_on = shard.is_open() || shard.records_and_gaps(records.state, records.scope, position).next().is_some();
     let next = goes_on.then(|| iterator(&shard, position, records.now));
     Ok(set(json!({ "Records": page, "NextShardIterator": next })))
 }

@@ -106,14 +106,23 @@ pub(crate) fn get_iterator(records: &Records<'_>, request: &Members) -> Answered
 }
 
 /// Returns the fields that both ways of reading share, and the next position. A closed shard has no position after its last record.
-fn read(records: &Records<'_>, stream: &KinesisStream, shard: &Shard, from: u64, limit: usize) -> (Value, Option<u64>) {
+fn read(
+    records: &Records<'_>,
+    stream: &KinesisStream,
+    shard: &Shard,
+    from: u64,
+    limit: usize,
+) -> Result<(Value, Option<u64>), AwsError> {
     let mut next = from.max(shard.oldest_position);
     let mut items = Vec::new();
     let mut bytes = 0;
     let mut behind_ms = 0;
-    for record in shard.records(records.state, records.scope, from) {
+    for record in shard.records_and_gaps(records.state, records.scope, from) {
+        if record.is_gap() && items.is_empty() {
+            return Err(shard.gap_error(&record));
+        }
         bytes += record.key.len() + record.data.len();
-        if items.len() == limit || (bytes > RESPONSE_BYTES_MAX && !items.is_empty()) {
+        if record.is_gap() || items.len() == limit || (bytes > RESPONSE_BYTES_MAX && !items.is_empty()) {
             // Consumers take zero to mean that they have read everything.
             behind_ms = records.now.saturating_sub(record.arrived_at).max(1);
             break;
@@ -129,13 +138,13 @@ fn read(records: &Records<'_>, stream: &KinesisStream, shard: &Shard, from: u64,
     }
     let mut response = json!({ "MillisBehindLatest": behind_ms });
     response["Records"] = items.into();
-    if shard.is_open() || shard.first_record_from(records.state, records.scope, next).is_some() {
-        return (response, Some(next));
+    if shard.is_open() || shard.records_and_gaps(records.state, records.scope, next).next().is_some() {
+        return Ok((response, Some(next)));
     }
     let shards = shards::list(records.state, records.scope, &stream.arn);
     let children = shards.iter().filter(|child| child.parents.contains(&shard.number));
     response["ChildShards"] = children.map(shown_child).collect();
-    (response, None)
+    Ok((response, None))
 }
 
 fn shown_child(shard: &Shard) -> Value {
@@ -176,7 +185,7 @@ pub(crate) fn get_records(records: &Records<'_>, request: &Members) -> Answered 
         ));
     }
     stop_dry_run(request)?;
-    let (mut response, next) = read(records, &stream, &shard, cursor.position, limit);
+    let (mut response, next) = read(records, &stream, &shard, cursor.position, limit)?;
     // As on AWS, each response has a different iterator.
     let issued_at = records.now.max(cursor.issued_at.saturating_add(1));
     response["NextShardIterator"] =
@@ -198,7 +207,7 @@ pub(crate) fn next_event(records: &Records<'_>, request: &Members) -> Answered {
     let shard = stream.shard(records.state, records.scope, &subscription.shard_id)?;
     let position = subscription.starting_position.position(records, &stream, &shard)?;
     stop_dry_run(request)?;
-    let (mut event, next) = read(records, &stream, &shard, position, RECORDS_MAX);
+    let (mut event, next) = read(records, &stream, &shard, position, RECORDS_MAX)?;
     event["ContinuationSequenceNumber"] = next.map(|position| number_before(&shard, position)).into();
     Ok(set(json!({ "EventStream": { "SubscribeToShardEvent": set(event) } })))
 }

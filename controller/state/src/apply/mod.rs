@@ -72,6 +72,7 @@ use self::balancing::Registrations;
 use crate::codec;
 use crate::command::{Command, Envelope, SCHEMA_ACCOUNTS, SCHEMA_KEPT_DATA, SCHEMA_STRICTER};
 use crate::containment::OnPanic;
+use crate::damage::{Damaged, reading};
 use crate::event::{Event, EventKind};
 use crate::key::{ClusterId, Key, Millis, ScopeId};
 use crate::outcome::{Applied, Halt, Outcome};
@@ -162,6 +163,15 @@ impl State {
         envelope: &Envelope,
         on_panic: OnPanic,
     ) -> Result<Applied, Halt> {
+        let applied = self
+            .index
+            .damage
+            .check_indexed()
+            .and_then(|()| reading(|| self.run_entry(index, term, envelope, on_panic)));
+        applied.unwrap_or_else(|Damaged(key)| Err(Halt::Damaged { index, key }))
+    }
+
+    fn run_entry(&mut self, index: u64, term: u64, envelope: &Envelope, on_panic: OnPanic) -> Result<Applied, Halt> {
         self.skip(index, term)?;
         if envelope.schema >= SCHEMA_ACCOUNTS && envelope.schema > self.counters.schema {
             self.counters.schema = envelope.schema;

@@ -5,7 +5,7 @@ use drydock_proto::state as wire;
 use super::Bad;
 use super::row::{FromWire, WireRow};
 use crate::KindName;
-use crate::bodies::Body;
+use crate::bodies::{Body, LostBody};
 use crate::key::{DocumentKey, ScopeId};
 use crate::row::DocumentRow;
 
@@ -18,7 +18,11 @@ impl WireRow for DocumentRow {
             scope: self.key.scope.0,
             kind: self.key.kind.to_string(),
             name: self.key.name.to_string(),
-            body: self.body.bytes().into_owned(),
+            body: self.bytes().into_owned(),
+            lost: match self.body {
+                Body::Lost(LostBody { size, digest }) => Some(wire::LostBody { size, digest }),
+                Body::InMemory(_) | Body::Stored(_) => None,
+            },
         }
     }
 }
@@ -27,6 +31,10 @@ impl FromWire for DocumentRow {
     fn from_wire(row: wire::DocumentRow) -> Result<Self, Bad> {
         let key =
             DocumentKey { scope: ScopeId(row.scope), kind: KindName::Decoded(row.kind.into()), name: row.name.into() };
-        Ok(Self { key, body: Body::InMemory(row.body.into()) })
+        let body = match row.lost {
+            Some(wire::LostBody { size, digest }) => Body::Lost(LostBody { size, digest }),
+            None => Body::InMemory(row.body.into()),
+        };
+        Ok(Self { key, body })
     }
 }

@@ -1,6 +1,9 @@
 //! Things of services that only their own operations look at: see [`crate::document`].
 
+use std::borrow::Cow;
+
 use crate::bodies::Body;
+use crate::damage::Damaged;
 use crate::key::DocumentKey;
 use crate::table::Row as _;
 
@@ -29,6 +32,27 @@ impl DocumentRow {
     /// A digest of the message, which changes whenever the document does.
     #[must_use]
     pub fn version(&self) -> u64 {
-        crate::table::digest_of(0, &self.body.bytes())
+        crate::table::digest_of(0, &self.bytes())
+    }
+
+    /// The digest of the key and the message, by which replicas recognize the row. No body is read from the disk.
+    #[must_use]
+    pub fn row_digest(&self) -> u64 {
+        self.digest(0)
+    }
+
+    /// Whether no controller has the body any longer.
+    #[must_use]
+    pub const fn is_lost(&self) -> bool {
+        matches!(self.body, Body::Lost(_))
+    }
+
+    /// The message, which is empty if it is lost. If it is damaged, this unwinds with [`Damaged`].
+    pub(crate) fn bytes(&self) -> Cow<'_, [u8]> {
+        match self.body.read() {
+            Some(bytes) => bytes,
+            None if self.is_lost() => Cow::Borrowed(&[]),
+            None => Damaged(self.key.clone()).unwind(),
+        }
     }
 }

@@ -1,13 +1,14 @@
 //! Records in pages, and states whose bodies are in a store.
 
+mod damage;
+
 use std::collections::BTreeMap;
-use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 
 use drydock_kit::shards::ShardRecord;
+use drydock_state::State;
 use drydock_state::bodies::{BodyStore, MOVE_BYTES, Place};
-use drydock_state::{State, containment};
 use drydock_storage::dynamodb::store::TableItem;
 use drydock_world::{World, ask_as_controller, done, text};
 use serde_json::json;
@@ -204,14 +205,4 @@ fn a_large_import_goes_to_the_store_in_parts_or_stays_in_memory_if_that_is_full(
     State::verify(&drydock_services::ALL, &mut chunks.iter().cloned()).unwrap();
     *chunks[5].iter_mut().rfind(|byte| **byte == b'x').unwrap() = b'y';
     State::verify(&drydock_services::ALL, &mut chunks.into_iter()).unwrap_err();
-}
-
-#[test]
-fn a_lost_body_is_never_taken_for_a_defect_that_all_replicas_have() {
-    let (shelf, store) = shelf();
-    let mut world = filled();
-    move_all(&mut world, &store);
-    shelf.bodies.lock().unwrap().clear();
-    let contained = || containment::catch(|| world.state.documents::<TableItem>(&world.scope, "")).is_ok();
-    assert!(catch_unwind(AssertUnwindSafe(contained)).is_err());
 }

@@ -4,6 +4,8 @@
 //! share the retries, deadlines and permissions of tasks. Each part enters the log by itself, because controllers soon remove a blob
 //! to which the state doesn't refer.
 
+use std::collections::BTreeSet;
+
 use drydock_model::managed::{CLUSTER, DUMP_BYTES_MAX, DUMPS_CAPABILITY};
 use drydock_state::Answer;
 use drydock_state::row::{InstanceRow, TaskRow};
@@ -26,6 +28,13 @@ impl Integration for Archives {
         let workloads = state.scopes().flat_map(|scope| state.documents::<Workload>(scope, ""));
         let parts = workloads.filter_map(|workload| workload.archive).flat_map(|archive| archive.parts);
         parts.map(|part| part.digest).collect()
+    }
+
+    fn users_of_blobs(&self, state: &State, digests: &BTreeSet<String>) -> Vec<String> {
+        let has_one = |archive: &Archive| archive.parts.iter().any(|part| digests.contains(&part.digest));
+        let workloads = state.scopes().flat_map(|scope| state.documents_from::<Workload>(scope, "", ""));
+        let users = workloads.filter(|(_, workload)| workload.archive.as_ref().is_some_and(has_one));
+        users.map(|(name, _)| format!("the snapshot {name}")).collect()
     }
 }
 

@@ -2,6 +2,7 @@
 //! are documents, so a record is appended in the entry that causes it, and has as many copies as there are controllers.
 
 mod eviction;
+mod gaps;
 mod losses;
 mod pages;
 mod reading;
@@ -42,7 +43,7 @@ struct Shards;
 
 impl Integration for Shards {
     fn problems(&self, query: &Query<'_>) -> Vec<ServiceProblem> {
-        [losses::problems(query), eviction::problems(query)].concat()
+        [losses::problems(query), gaps::problems(query), eviction::problems(query)].concat()
     }
 
     /// Open shards go on where a new shard would begin.
@@ -77,6 +78,14 @@ impl Document for ShardRecord {
         shift.distance_ms() < 0
     }
 
+    fn stand_in(name: &str, size: usize) -> Option<Self> {
+        gaps::stand_in(name, size)
+    }
+
+    fn describe(state: &State, scope: &Scope, name: &str) -> Option<String> {
+        gaps::describe(state, scope, name)
+    }
+
     fn shift_times(&mut self, shift: &ClockShift) {
         self.preceding.iter_mut().for_each(|record| record.shift_times(shift));
         let before = self.arrived_at;
@@ -107,7 +116,7 @@ fn records_prefix(shard: &Shard) -> String {
 }
 
 fn footprint(record: &ShardRecord) -> u64 {
-    (record.key.len() + record.data.len() + RECORD_OVERHEAD_BYTES) as u64
+    (record.key.len() + record.data.len() + RECORD_OVERHEAD_BYTES) as u64 + record.lost_bytes()
 }
 
 fn usage(state: &State, scope: &Scope) -> ShardUsage {
@@ -141,6 +150,7 @@ pub fn append(apply: &mut Apply<'_>, stream: &str, number: u32, key: &str, data:
         lineage,
         earlier_downtime_ms: shard.downtime_ms,
         preceding: Vec::new(),
+        lost_bytes: None,
     };
     let position = record.position;
     let bytes = footprint(&record);

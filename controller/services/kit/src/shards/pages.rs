@@ -16,7 +16,10 @@ pub(super) fn store(apply: &mut Apply<'_>, shard: &mut Shard, mut record: ShardR
         shard.loose_bytes += footprint(&record);
     }
     if shard.loose_bytes >= PAGE_BYTES {
-        record.preceding = shard.records(apply.state, apply.scope, shard.loose_from).collect();
+        record.preceding = shard.records_and_gaps(apply.state, apply.scope, shard.loose_from).collect();
+        // A gap must stay a document of its own, and a page can't span it.
+        let after_gaps = record.preceding.iter().rposition(ShardRecord::is_gap).map_or(0, |gap| gap + 1);
+        record.preceding.drain(..after_gaps);
         for loose in &record.preceding {
             apply.remove_document::<ShardRecord>(apply.scope, &record_name(shard, loose.position));
         }

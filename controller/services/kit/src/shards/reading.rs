@@ -84,8 +84,18 @@ impl Shard {
         (is_in_range && self.sequence_number(position) == sequence_number).then_some(position)
     }
 
-    /// The records from a position on, or from the oldest record if that is later. No page is read before it is asked for.
+    /// Like [`Self::records_and_gaps`], without the gaps.
     pub fn records<'a>(
+        &self,
+        state: &'a State,
+        scope: &Scope,
+        from: u64,
+    ) -> impl Iterator<Item = ShardRecord> + use<'a> {
+        self.records_and_gaps(state, scope, from).filter(|record| !record.is_gap())
+    }
+
+    /// The records from a position on, or from the oldest record if that is later. No page is read before it is asked for.
+    pub fn records_and_gaps<'a>(
         &self,
         state: &'a State,
         scope: &Scope,

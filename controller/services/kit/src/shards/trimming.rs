@@ -34,7 +34,8 @@ pub(super) fn discard_while(
 ) -> Discarded {
     let mut discarded = Discarded::default();
     let mut oldest_kept = None;
-    for record in shard.records(apply.state, scope, shard.oldest_position) {
+    for record in shard.records_and_gaps(apply.state, scope, shard.oldest_position) {
+        let record = if record.is_gap() { shard.dated(apply.state, scope, record, apply.now) } else { record };
         if !condition(&record, discarded.bytes) {
             oldest_kept = Some(record);
             break;
@@ -48,8 +49,9 @@ pub(super) fn discard_while(
     }
     shard.oldest_arrived_at = oldest_kept.as_ref().map(|record| record.arrived_at);
     shard.downtime_since_oldest_ms = oldest_kept.map_or(0, |record| shard.downtime_ms - record.earlier_downtime_ms);
-    // An empty shard frees all its bytes even if a record couldn't be decoded, so eviction always makes progress.
-    if shard.oldest_arrived_at.is_none() {
+    // An empty shard frees all its bytes even if a record couldn't be decoded, so eviction always makes progress. The size of a
+    // gap is an estimate.
+    if shard.oldest_arrived_at.is_none() || discarded.bytes > shard.bytes {
         discarded.bytes = shard.bytes;
     }
     shard.bytes -= discarded.bytes;

@@ -44,6 +44,15 @@ impl Access<'_> {
         }
     }
 
+    /// Whether this replaces or deletes its items without looking at them.
+    #[must_use]
+    pub fn only_overwrites(&self) -> bool {
+        matches!(self.action, "PutItem" | "DeleteItem" | "BatchWriteItem")
+            && self.keys.is_some()
+            && ["ConditionExpression", "Expected"].iter().all(|field| self.part[field].is_null())
+            && self.part["ReturnValues"].as_str().is_none_or(|wanted| wanted == "NONE")
+    }
+
     /// Whether this is a statement that only reads.
     #[must_use]
     pub fn is_select(&self) -> bool {

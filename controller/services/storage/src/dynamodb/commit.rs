@@ -94,10 +94,18 @@ impl Commit {
             return None;
         }
         let current = |(name, table): (&String, &TableCommit)| {
-            let version_of = |key: &str| store::item(state, scope, &table.id, key).map(|item| item.version);
-            let is_unchanged = table.read.iter().all(|(key, version)| version_of(key) == *version)
+            let has_version = |(key, version): (&String, &Option<u64>)| match store::item(state, scope, &table.id, key)
+            {
+                Some(item) if item.is_lost() => true,
+                item => item.map(|item| item.version) == *version,
+            };
+            let is_unchanged = table.read.iter().all(has_version)
                 && table.version.is_none_or(|version| version == store::contents(state, scope, &table.id).version);
-            let found = Definition::find(state, scope, name).filter(|found| is_unchanged && found.table_id == table.id);
+            // If the lost item had expired, all later versions differ from those in the log. That must not undo acknowledged writes.
+            let has_other_versions =
+                |found: &Definition| state.is_replaying_after_loss() && found.expiry_attribute().is_some();
+            let found = Definition::find(state, scope, name)
+                .filter(|found| (is_unchanged || has_other_versions(found)) && found.table_id == table.id);
             // A write that was decided before the upgrade ended may have added an item that the engine hasn't seen.
             found.filter(|found| !adoption::is_needed(state, scope, found))
         };

@@ -25,7 +25,7 @@ pub(super) fn publish(apply: &mut Apply<'_>, table: &Definition, key: &str, imag
     if destination.is_none() && table.latest_stream_arn.is_none() {
         return;
     }
-    let Some(common) = common_fields(apply, table, images) else { return };
+    let Some(common) = common_fields(apply, table, key, images) else { return };
     let identity =
         (cause == Cause::Expiry).then(|| json!({ "type": "Service", "principalId": "dynamodb.amazonaws.com" }));
     if let Some(stream) = &table.latest_stream_arn {
@@ -59,13 +59,14 @@ pub(super) fn publish(apply: &mut Apply<'_>, table: &Definition, key: &str, imag
 }
 
 /// The fields that both kinds of records have.
-fn common_fields(apply: &Apply<'_>, table: &Definition, [old, new]: Images<'_>) -> Option<Value> {
+fn common_fields(apply: &Apply<'_>, table: &Definition, key: &str, [old, new]: Images<'_>) -> Option<Value> {
     let event_name = match (old, new) {
         (None, _) => "INSERT",
         (_, None) => "REMOVE",
         _ => "MODIFY",
     };
-    let item: Value = serde_json::from_str(&new.or(old)?.json).ok()?;
+    let item = new.or(old)?;
+    let item = if item.is_lost() { table.layout.attributes_of(key) } else { serde_json::from_str(&item.json).ok()? };
     let names = table.layout.key_schema.iter().map(|element| &element.attribute_name);
     let keys: Value = names.map(|name| (name.clone(), item[name].clone())).collect();
     Some(json!({
@@ -79,7 +80,7 @@ fn with_images(mut record: Value, [old, new]: Images<'_>, view_type: &str) -> St
     let mut size = size_of(&record["dynamodb"]["Keys"]) as u64;
     let mut fields = OPENING.to_owned();
     for (field, word, image) in [(r#""NewImage":"#, "NEW", new), (r#""OldImage":"#, "OLD", old)] {
-        if let Some(image) = image.filter(|_| view_type.contains(word)) {
+        if let Some(image) = image.filter(|image| view_type.contains(word) && !image.is_lost()) {
             size = size.saturating_add(image.size);
             fields.extend([field, image.json.as_str(), ","]);
         }

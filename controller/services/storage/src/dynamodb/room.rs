@@ -40,7 +40,8 @@ impl Commit {
             let mut freed = 0;
             for (key, attributes) in &table.writes {
                 added += attributes.as_ref().map_or(0, |item| store::footprint(key, &item.json));
-                freed += store::item(state, scope, &table.id, key).map_or(0, |item| store::footprint(key, &item.json));
+                freed +=
+                    store::item(state, scope, &table.id, key).map_or(0, |item| store::stored_footprint(key, &item));
             }
             total = (total + added).saturating_sub(freed);
             if added > freed {

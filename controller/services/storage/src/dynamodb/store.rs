@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::definition::{Definition, size_of};
 use super::events::{self, Cause};
-use super::upkeep;
+use super::{lost, upkeep};
 pub use crate::proto::state::TableItem;
 use crate::proto::state::{TableContents, TableUsage};
 
@@ -21,6 +21,14 @@ impl Document for TableItem {
 
     fn is_affected_by(_: &ClockShift) -> bool {
         false
+    }
+
+    fn stand_in(_: &str, size: usize) -> Option<Self> {
+        Some(Self { size: size as u64, ..Self::default() })
+    }
+
+    fn describe(state: &State, scope: &Scope, name: &str) -> Option<String> {
+        lost::describe(state, scope, name)
     }
 }
 
@@ -84,6 +92,10 @@ pub(super) fn footprint(key: &str, json: &str) -> u64 {
     (key.len() + json.len() + ITEM_OVERHEAD_BYTES) as u64
 }
 
+pub(super) fn stored_footprint(key: &str, item: &TableItem) -> u64 {
+    footprint(key, &item.json) + if item.is_lost() { item.size } else { 0 }
+}
+
 /// About the sum of the footprints of a table's items. It is lower, because AWS's size of an item leaves out the syntax of JSON.
 #[must_use]
 pub fn table_bytes(state: &State, scope: &Scope, table_id: &str) -> u64 {
@@ -139,7 +151,7 @@ pub(super) fn replace(
     if let Some(old) = &old {
         contents.items = contents.items.saturating_sub(1);
         contents.size = contents.size.saturating_sub(old.size);
-        usage.bytes = usage.bytes.saturating_sub(footprint(key, &old.json));
+        usage.bytes = usage.bytes.saturating_sub(stored_footprint(key, old));
     }
     if let Some(new) = new {
         new.version = contents.version;

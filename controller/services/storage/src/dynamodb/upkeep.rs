@@ -80,7 +80,7 @@ pub(super) fn step(apply: &mut Apply<'_>, request: &Members) -> Answered {
         (None, _) => purge(apply, table_id),
         (Some(table), Some(first_key)) => {
             let (items, next_key) = some_items(apply, table_id, &first_key);
-            for (key, mut item) in items {
+            for (key, mut item) in items.into_iter().filter(|(_, item)| !item.is_lost()) {
                 derive_expiry(&table, &mut item, apply.now);
                 apply.put_document(scope, &store::item_name(table_id, &key), &item);
             }
@@ -104,7 +104,7 @@ fn some_items(apply: &Apply<'_>, table_id: &str, first_key: &str) -> (Vec<(Strin
         if bytes >= STEP_BYTES {
             return (items, Some(key.to_owned()));
         }
-        bytes += store::footprint(key, &item.json);
+        bytes += store::stored_footprint(key, &item);
         items.push((key.to_owned(), item));
     }
     (items, None)

@@ -220,6 +220,18 @@ fn unsupported(what: &str) -> AwsError {
     refused(Gap, "NotImplemented", format!("{what} isn't supported: Drydock implements only part of S3."))
 }
 
+/// Names the objects and versions that have one of certain blobs.
+pub(super) fn users_of_blobs(records: &Records<'_>, is_meant: &dyn Fn(&Blob) -> bool) -> Vec<String> {
+    let has_one = |object: &objects::Object| object.blobs.iter().any(is_meant);
+    let url = |row: &str| format!("s3://{}", row.rsplit_once(versions::KEY_END).map_or(row, |(key, _)| key));
+    let current = objects::Object::under(records, "").filter(|(_, object)| has_one(object));
+    let earlier = versions::Version::under(records, "").filter_map(|(row, version)| {
+        let id = version.object().filter(|object| has_one(object))?.stamp.id_or_null();
+        Some(format!("the version {id} of the object {}", url(&row)))
+    });
+    current.map(|(row, _)| format!("the object {}", url(&row))).chain(earlier).collect()
+}
+
 /// The blobs of all objects with their versions, and of the parts that are to become some.
 pub(super) fn blobs(records: &Records<'_>) -> impl Iterator<Item = Blob> {
     let of_objects = objects::Object::under(records, "").flat_map(|(_, object)| object.blobs);

@@ -21,7 +21,7 @@ const VERSIONS_MAX: u64 = 100_000;
 /// The id of a version that was written while versioning wasn't enabled.
 pub(super) const NULL: &str = "null";
 /// Ends the key in a row's name, and sorts before every continuation of the key.
-const KEY_END: &str = "\0\0";
+pub(super) const KEY_END: &str = "\0\0";
 /// Stands for a key's own NUL in a row's name.
 const ESCAPED_NUL: &str = "\0\u{1}";
 
