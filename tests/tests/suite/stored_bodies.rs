@@ -1,6 +1,10 @@
 //! Records and items whose bodies are on the controllers' disks: through kills, snapshots for other controllers, a full disk, damage,
 //! backups and an upgrade.
 
+mod damage;
+mod flips;
+mod shop;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
@@ -193,37 +197,6 @@ async fn a_recovered_folder_has_all_bodies() -> Result<()> {
     // The recovery has written a whole snapshot, which would take as much space again.
     await_local_snapshot(&cluster.controllers[0]).await?;
     cluster.finish().await
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
-async fn a_controller_with_a_lost_or_damaged_file_ends_and_names_it() -> Result<()> {
-    let (mut cluster, _) = filled_controller().await?;
-    let controller = &mut cluster.controllers[0];
-    controller.stop().await?;
-    let file = body_file(controller);
-    let mut bytes = std::fs::read(&file)?;
-    // Only the first write is damaged, wherever its parts are. A start reads the newest body, and the clients below read the rest.
-    let is_of_first_write = |piece: &[u8]| piece.iter().map(|byte| u32::from(byte ^ b'0')).sum::<u32>() == 8;
-    for piece in bytes.as_chunks_mut::<64>().0.iter_mut().filter(|piece| is_of_first_write(piece.as_slice())) {
-        piece[0] ^= 1;
-    }
-
-    for content in [None, Some(bytes)] {
-        content.map_or_else(|| std::fs::remove_file(&file), |bytes| std::fs::write(&file, bytes))?;
-        controller.start()?;
-        wait::holds("it ends", SETTLE_MAX, async || {
-            drop(Stream::at(&controller.aws_address, NAME).read(|_| Ok(())).await);
-            drop(Table::at(&controller.aws_address, NAME).scan(|_| Ok(())).await);
-            ensure!(!controller.process()?.is_running());
-            Ok(())
-        })
-        .await?;
-        let process = controller.take_process()?;
-        ensure!(process.output().contains("bodies.sqlite is damaged"), "{}", process.output());
-        assert_eq!(process.ended(SETTLE_MAX).await?.code(), Some(5));
-    }
-    Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread")]
