@@ -165,6 +165,31 @@ fn requests_fail_only_if_they_outlast_the_deregistration_delay() {
 }
 
 #[test]
+fn the_first_sentence_has_all_lost_requests() {
+    let mut rehearsal = Rehearsal::new(json!({}));
+    rehearsal.scenario["instances"] = json!([{ "zone": "a", "type": "m5.large" }, { "zone": "b", "type": "m5.large" }]);
+    rehearsal.scenario["load"] =
+        json!([{ "service": "web", "a_task_takes": 100, "points": [{ "at": "0s", "load": 180 }] }]);
+    rehearsal.scenario["events"] = json!([{ "at": "10s", "lose": { "zone": "a" } }]);
+    let sentence_and_total = |rehearsal: &Rehearsal| {
+        let result: Value = serde_json::from_str(&rehearsal.run("-o json").out).unwrap();
+        let causes = result["requests"].as_array().unwrap().iter().flat_map(|one| one["failed"].as_object().unwrap());
+        let total: u64 = causes.map(|(_, count)| count.as_u64().unwrap()).sum();
+        (result["verdict"]["sentence"].as_str().unwrap().replace(',', ""), total)
+    };
+    let (sentence, total) = sentence_and_total(&rehearsal);
+    assert!(sentence.starts_with(&format!("The service web would lose {total} requests: for ")), "{total}: {sentence}");
+
+    let [mut service, mut load] = ["services", "load"].map(|list| rehearsal.scenario[list][0].clone());
+    (service["name"], load["service"]) = (json!("api"), json!("api"));
+    service["request"]["loadBalancers"][0]["targetGroupArn"] = json!("other");
+    rehearsal.scenario["services"].as_array_mut().unwrap().push(service);
+    rehearsal.scenario["load"].as_array_mut().unwrap().push(load);
+    let (sentence, total) = sentence_and_total(&rehearsal);
+    assert!(sentence.ends_with(&format!("In all 2 services would lose {total} requests.")), "{total}: {sentence}");
+}
+
+#[test]
 fn the_slowest_requests_decide_and_fast_shortens_their_time() {
     let mut rehearsal = Rehearsal::new(json!({})).with_requests("50ms");
     rehearsal.scenario["requests"][0]["longest"] = json!("2s");

@@ -5,9 +5,12 @@ mod causes;
 mod requests;
 mod service;
 
+use std::collections::BTreeMap;
+
 use drydock_simulator::rehearsal::futures::Ending;
 use drydock_simulator::rehearsal::scenario::{Expectation, Scenario};
 use drydock_simulator::rehearsal::units::{Prediction, Span};
+use drydock_words::findings::printable;
 use drydock_words::short::sentence;
 use serde::Serialize;
 
@@ -94,7 +97,10 @@ impl Verdict {
         let has_refusal = problems.iter().any(|problem| problem.cause.kind == Kind::Refused);
         let mut durations = Vec::new();
         let mut not_checked = scenario.unchecked.clone();
+        let (mut lost_by_seed, mut losing_services) = (BTreeMap::<u64, u64>::new(), 0);
         for runs in ServiceRuns::all(scenario, endings) {
+            runs.totals().for_each(|(seed, total)| *lost_by_seed.entry(seed).or_default() += total);
+            losing_services += usize::from(runs.totals().any(|(_, total)| total > 0));
             // The live cluster refuses the same action as the simulated one.
             let is_repeated = |problem: &Problem| has_refusal && problem.cause.kind == Kind::Refused;
             problems.extend(runs.problems().into_iter().filter(|problem| !is_repeated(problem)));
@@ -108,6 +114,10 @@ impl Verdict {
         let mut verdict =
             Self { sentence: String::new(), passed, problems, durations, not_checked, details: Vec::new() };
         verdict.write();
+        if losing_services > 1 {
+            let total = lost(lost_by_seed.into_values());
+            verdict.sentence += &format!(" In all, {losing_services} services would lose {total}.");
+        }
         verdict
     }
 
@@ -129,7 +139,7 @@ impl Verdict {
             (None, Some(problem)) => problem.sentence(),
             (None, None) => "No service would leave its steady state.".to_owned(),
         };
-        self.sentence = one_line(&first_sentence);
+        self.sentence = printable(&first_sentence);
         let problems = self.problems.iter().skip(1).map(Problem::sentence);
         let durations = durations.into_iter().map(|duration| sentence(&duration.clause));
         let not_checked = self.not_checked.iter().map(|clause| sentence(&format!("Not checked: {clause}")));
@@ -137,15 +147,10 @@ impl Verdict {
     }
 }
 
-/// An error from a registry or a container may have several lines, and escape sequences.
-fn one_line(text: &str) -> String {
-    text.replace(char::is_control, " ")
-}
-
 fn bounded(lines: impl ExactSizeIterator<Item = String>) -> Vec<String> {
     let omitted = lines.len().saturating_sub(LINES_MAX);
     let rest = (omitted > 0).then(|| format!("… and {omitted} more, which -o json lists."));
-    lines.take(LINES_MAX).map(|line| one_line(&line)).chain(rest).collect()
+    lines.take(LINES_MAX).map(|line| printable(&line)).chain(rest).collect()
 }
 
 /// ` in 3 of 10 runs (--seed 4)`, or nothing if these are the seeds of all runs.
@@ -156,16 +161,38 @@ fn frequency(seeds: &[u64], runs: usize) -> String {
     }
 }
 
+/// The largest of the runs' counts, with `up to` if another run has a smaller one that isn't zero.
+fn at_worst(counts: impl Iterator<Item = u64>) -> String {
+    let counts: Vec<u64> = counts.filter(|count| *count > 0).collect();
+    let worst = counts.iter().copied().max().unwrap_or(0);
+    let bound = if counts.iter().any(|count| *count < worst) { "up to " } else { "" };
+    format!("{bound}{}", story::grouped(worst))
+}
+
+/// Such as `1 request` or `up to 2,400 requests`.
+fn lost(counts: impl Iterator<Item = u64>) -> String {
+    let amount = at_worst(counts);
+    if amount == "1" { "1 request".to_owned() } else { format!("{amount} requests") }
+}
+
+/// The first result of `find`, and the frequency of the runs that have one.
+fn in_some_runs<'a, T>(endings: &'a [Ending], find: impl Fn(&'a Ending) -> Option<T>) -> Option<(T, String)> {
+    let (seeds, found): (Vec<u64>, Vec<T>) =
+        endings.iter().filter_map(|ending| Some((ending.seed, find(ending)?))).unzip();
+    Some((found.into_iter().next()?, frequency(&seeds, endings.len())))
+}
+
 /// The rest of a run says little if an action didn't happen.
 fn refusal(endings: &[Ending]) -> Option<Problem> {
-    let fault = endings.iter().find_map(|ending| ending.refused.first())?;
-    Some(Problem::general("The change would fail".to_owned(), Cause::new(Kind::Refused, fault.message.as_str())))
+    let (fault, frequency) = in_some_runs(endings, |ending| ending.refused.first())?;
+    let cause = Cause::new(Kind::Refused, fault.message.as_str());
+    Some(Problem::general(format!("The change would fail{frequency}"), cause))
 }
 
 fn failed_daemon(endings: &[Ending]) -> Option<Problem> {
-    let mut statuses = endings.iter().flat_map(|ending| story::daemons(&ending.daemon_lines));
-    let (_, status) = statuses.find(|(has_failed, _)| *has_failed)?;
-    Some(Problem::general("The deployment of a daemon would fail".to_owned(), Cause::new(Kind::Other, status)))
+    let ((_, status), frequency) =
+        in_some_runs(endings, |ending| story::daemons(&ending.daemon_lines).find(|(has_failed, _)| *has_failed))?;
+    Some(Problem::general(format!("The deployment of a daemon would fail{frequency}"), Cause::new(Kind::Other, status)))
 }
 
 /// The expectations that failed for a reason that no other problem gives.

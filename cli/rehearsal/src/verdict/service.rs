@@ -9,9 +9,8 @@ use drydock_simulator::rehearsal::units::{Prediction, Span};
 use drydock_simulator::rehearsal::{DeploymentRecord, Failure, Summary};
 
 use super::causes::{self, Cause, Kind};
-use super::{Duration, Problem, Severity, frequency, requests};
+use super::{Duration, Problem, Severity, at_worst, frequency, lost, requests};
 use crate::numbers::{predicted, seconds};
-use crate::story::grouped;
 use crate::text::{between, lasting};
 
 /// The old tasks' end is mentioned if it comes at least this many milliseconds after the predicted range.
@@ -108,8 +107,7 @@ impl<'a> ServiceRuns<'a> {
         let (kills, mut troubles): (Vec<_>, Vec<_>) =
             observed.into_iter().partition(|cause| cause.kind == Kind::SigtermIgnored);
         warnings.extend(kills);
-        let has_lasting_failure =
-            troubles.iter().any(|cause| matches!(cause.kind, Kind::Crash | Kind::OutOfMemory | Kind::HealthCheck));
+        let has_lasting_failure = troubles.iter().any(is_lasting);
         let worst = self.runs.iter().min_by_key(|run| run.outcome()).filter(|run| run.outcome() != Outcome::Succeeded);
         let mut effect = format!("{} would fail", self.subject());
         if let Some(run) = worst {
@@ -119,7 +117,10 @@ impl<'a> ServiceRuns<'a> {
                 fatal.push(unexplained(run));
             }
         } else if has_lasting_failure {
-            effect = format!("The service {} would keep losing tasks", self.name);
+            let loses_tasks =
+                |run: &&Run<'_>| run.facts.symptoms.iter().any(|one| is_lasting(&causes::of_symptom(one, run.facts)));
+            let seeds: Vec<u64> = self.runs.iter().filter(loses_tasks).map(|run| run.seed).collect();
+            effect = format!("The service {} would keep losing tasks{}", self.name, frequency(&seeds, self.runs.len()));
             fatal.append(&mut troubles);
         }
         let mut problems = Vec::new();
@@ -224,43 +225,59 @@ impl<'a> ServiceRuns<'a> {
         let mut found = Vec::from_iter(slowest.map(causes::of_slow_start));
         for (symptom, facts) in BTreeMap::from_iter(symptoms) {
             let cause = causes::of_symptom(symptom, facts);
-            if found.iter().all(|other| other.kind != cause.kind) {
-                found.push(cause);
+            match found.iter_mut().find(|other| other.kind == cause.kind) {
+                // These symptoms are sorted by their numbers of tasks, and the largest counts.
+                Some(smaller) if cause.kind == Kind::Placement => *smaller = cause,
+                Some(_) => {}
+                None => found.push(cause),
             }
         }
         found
     }
 
-    /// A problem for each reason why requests fail, with the figures of its worst run. The largest loss comes first.
+    /// The requests that each run loses for any reason, by its seed. Assumed traffic has no numbers.
+    pub(super) fn totals(&self) -> impl Iterator<Item = (u64, u64)> {
+        self.runs.iter().map(|run| {
+            let losses = run.facts.losses.iter().filter(|losses| !losses.is_traffic_assumed);
+            (run.seed, losses.flat_map(|losses| losses.failed.values()).sum())
+        })
+    }
+
+    /// A problem for each reason why requests fail. Each gives the total, and its own share if there are other reasons. The largest
+    /// share comes first.
     fn lost_requests(&self, is_planned: bool) -> Vec<Problem> {
         // Whether the tasks are missing or still starting, users see one outage.
         let reason = |failure: &Failure| if failure.is_outage() { Failure::NoTask } else { *failure };
         let runs = || self.runs.iter().filter_map(|run| Some((run, run.facts.losses.as_ref()?)));
         let failures: BTreeSet<Failure> = runs().flat_map(|(_, losses)| losses.failed.keys().map(reason)).collect();
         let mut problems = Vec::new();
-        for failure in failures {
+        for &failure in &failures {
             let count = |losses: &Losses| -> u64 {
                 losses.failed.iter().filter(|(other, _)| reason(other) == failure).map(|(_, count)| count).sum()
             };
             let Some((run, losses)) = runs().max_by_key(|(_, losses)| count(losses)) else { continue };
-            let cause = requests::cause(failure, losses, run.facts, is_planned);
+            let mut cause = requests::cause(failure, losses, run.facts, is_planned);
+            let mut seeds: Vec<u64> = runs().filter(|(_, losses)| count(losses) > 0).map(|(run, _)| run.seed).collect();
+            let mut amount = "requests".to_owned();
+            if !losses.is_traffic_assumed {
+                amount = lost(self.totals().map(|(_, total)| total));
+                if failures.len() > 1 {
+                    let share = at_worst(runs().map(|(_, losses)| count(losses)));
+                    cause.clause.insert_str(0, &format!("for {share} of them{}, ", frequency(&seeds, self.runs.len())));
+                    seeds = self.totals().filter(|(_, total)| *total > 0).map(|(seed, _)| seed).collect();
+                }
+            }
+            let frequency = frequency(&seeds, self.runs.len());
             // No setting of a deployment saves the requests of a dead machine, and a service without traffic has none in flight.
             let is_unavoidable = self.loses_machines() && matches!(failure, Failure::Gone | Failure::NoTask);
             let is_hypothetical = losses.is_traffic_assumed && failure == Failure::Cut;
-            let amount = match count(losses) {
-                _ if losses.is_traffic_assumed => "requests".to_owned(),
-                1 => "1 request".to_owned(),
-                many => format!("{} requests", grouped(many)),
-            };
             let problem = if is_hypothetical {
                 self.warning(cause)
             } else if is_unavoidable {
-                let mut cause = cause;
-                cause.clause.insert_str(0, &format!("{amount} would fail: "));
+                cause.clause.insert_str(0, &format!("{amount} would fail{frequency}: "));
                 self.warning(cause)
             } else {
-                let seeds: Vec<u64> = runs().filter(|(_, losses)| count(losses) > 0).map(|(run, _)| run.seed).collect();
-                let effect = format!("{} would lose {amount}{}", self.subject(), frequency(&seeds, self.runs.len()));
+                let effect = format!("{} would lose {amount}{frequency}", self.subject());
                 self.problem(Severity::LostRequests, effect, cause)
             };
             problems.push((count(losses), problem));
@@ -277,6 +294,10 @@ impl<'a> ServiceRuns<'a> {
         (facts.losses.is_none() && facts.desired > 0 && must_stop_first)
             .then(|| requests::no_minimum("no task runs for a while", facts))
     }
+}
+
+const fn is_lasting(cause: &Cause) -> bool {
+    matches!(cause.kind, Kind::Crash | Kind::OutOfMemory | Kind::HealthCheck)
 }
 
 /// The service that an event is about. `None` if it can affect any.
