@@ -13,6 +13,8 @@ pub(crate) type Span = Range<usize>;
 
 /// The name of the call that stands for `...` after a function's last argument.
 pub(crate) const EXPANSION: &str = "...";
+/// The name of the call that stands for a long chain of operators. Only Terraform computes its value.
+const LONG_CHAIN: &str = "(chain)";
 
 /// A file can't be parsed.
 #[derive(Debug, thiserror::Error)]
@@ -206,9 +208,27 @@ impl Expr {
 pub(crate) fn parse_hcl(file: &str, text: &str, base: usize) -> Result<Vec<Node>, SyntaxError> {
     let error = |line, message: &str| SyntaxError { file: file.to_owned(), line, message: message.to_owned() };
     let body = drydock_project::hcl::parse(text).map_err(|fault| {
-        error(1 + text.bytes().take(fault.location().offset()).filter(|byte| *byte == b'\n').count(), fault.message())
+        let index = text.bytes().take(fault.location().offset()).filter(|byte| *byte == b'\n').count();
+        let cause = text.lines().nth(index).and_then(hidden_cause);
+        error(
+            index + 1,
+            &cause.map_or_else(|| fault.message().to_owned(), |cause| format!("{}: {cause}", fault.message())),
+        )
     })?;
     Converter { text, place: &|offset| base + offset }.body(&body).ok_or_else(|| error(1, "a setting can't be located"))
+}
+
+/// A likely cause of a syntax error that an editor doesn't show.
+fn hidden_cause(line: &str) -> Option<String> {
+    if line.contains('\r') {
+        return Some("the lines end with CR alone, which Terraform refuses too: save the file with LF".to_owned());
+    }
+    let is_hidden = |letter: &char| {
+        (letter.is_whitespace() && !letter.is_ascii()) || matches!(letter, '\u{200b}'..='\u{200f}' | '\u{feff}')
+    };
+    line.chars()
+        .find(is_hidden)
+        .map(|letter| format!("the line has the invisible character U+{:04X}", u32::from(letter)))
 }
 
 pub(crate) fn parse_expression(text: &str) -> Option<Expr> {
@@ -217,7 +237,7 @@ pub(crate) fn parse_expression(text: &str) -> Option<Expr> {
 
 /// `place` turns an offset in the text into one in the module.
 pub(crate) fn parse_template(text: &str, place: &dyn Fn(usize) -> usize) -> Option<Expr> {
-    let template = hcl_edit::parser::parse_template(text).ok()?;
+    let template = drydock_project::hcl::parse_template(text).ok()?;
     Some(Converter { text, place }.template(&template, place(0)..place(text.len())))
 }
 
@@ -270,9 +290,15 @@ impl Converter<'_> {
             Expression::HeredocTemplate(heredoc) => return self.template(&heredoc.template, span),
             Expression::Parenthesis(inner) => return self.expression(inner.inner()),
             Expression::Variable(name) => Form::Name(name.as_str().to_owned()),
-            Expression::Conditional(choice) => Form::Conditional(Box::new(
-                [&choice.cond_expr, &choice.true_expr, &choice.false_expr].map(|part| self.expression(part)),
-            )),
+            Expression::Conditional(choice) => {
+                let parts =
+                    [&choice.cond_expr, &choice.true_expr, &choice.false_expr].map(|part| self.expression(part));
+                if drydock_project::hcl::is_long_chain(self.text, choice) {
+                    Form::Call(LONG_CHAIN.to_owned(), parts.into())
+                } else {
+                    Form::Conditional(Box::new(parts))
+                }
+            }
             Expression::FuncCall(call) => {
                 let mut arguments: Vec<Expr> = call.args.iter().map(|argument| self.expression(argument)).collect();
                 if let Some(last) = arguments.pop_if(|_| call.args.expand_final()) {
