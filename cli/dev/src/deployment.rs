@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use drydock_client::failure::Failure;
-use drydock_client::output::print;
+use drydock_client::output::{print, secrets};
 use drydock_commands::{check, distributions, run, service_traffic};
 use drydock_local::projects::built_images;
 use drydock_project::plan::Stack;
@@ -298,7 +298,9 @@ impl<'a> Deployer<'a> {
         }));
         rows.extend(self.outputs.iter().map(|(name, value)| (format!("output {name}"), printable(value))));
 
-        let findings = check::ask(&context.client, CheckRequest::default()).await?.ok_or_else(check::too_old)?.findings;
+        let mut report = check::ask(&context.client, CheckRequest::default()).await?.ok_or_else(check::too_old)?;
+        secrets::mask().hide_in_report(&mut report);
+        let findings = report.findings;
         let mut text = finding_lines(&findings, self.shown_findings.as_deref());
         self.shown_findings = Some(findings);
         if rows != self.shown_rows {

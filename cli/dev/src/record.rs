@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use drydock_client::client::{Client, Kind};
 use drydock_client::failure::Failure;
+use drydock_client::output::secrets;
 use drydock_local::projects::registry::Project;
 use drydock_local::projects::state;
 use drydock_project::plan::Plan;
@@ -126,7 +127,10 @@ impl Record {
     }
 
     /// Replaces what the cluster's checks know about the project's deployment.
-    pub(super) async fn store_facts(&self, facts: ProjectFacts) -> Result<(), Failure> {
+    pub(super) async fn store_facts(&self, mut facts: ProjectFacts) -> Result<(), Failure> {
+        let mask = secrets::mask();
+        facts.findings.iter_mut().for_each(|finding| mask.hide_in_words(finding));
+        facts.sensitive_values = mask.values().map(str::to_owned).collect();
         let project = self.project.lock().await;
         let request = PutLocalProjectRequest { project: Some(project.clone()), facts: Some(facts) };
         self.client.ask(Kind::Idempotent, request).await.map(drop)

@@ -1,5 +1,7 @@
 //! A report as Markdown, for the page of a job. Pure.
 
+use drydock_words::findings::is_unprintable;
+
 use super::report::{Outcome, Report};
 
 /// Characters that mean something to Markdown or its readers within a line.
@@ -39,7 +41,7 @@ fn escaped(text: &str) -> String {
         if SIGNS.contains(letter) {
             out.push('\\');
         }
-        out.push(if letter.is_control() { ' ' } else { letter });
+        out.push(if is_unprintable(letter) { ' ' } else { letter });
     }
     out
 }
@@ -48,7 +50,7 @@ fn escaped(text: &str) -> String {
 fn fenced(text: &str) -> String {
     let longest = text.split(|letter| letter != '`').map(str::len).max().unwrap_or_default();
     let fence = "`".repeat(FENCE.max(longest + 1));
-    let text: String = text.chars().filter(|letter| *letter == '\n' || !letter.is_control()).collect();
+    let text: String = text.chars().filter(|letter| *letter == '\n' || !is_unprintable(*letter)).collect();
     format!("{fence}text\n{text}\n{fence}\n")
 }
 
@@ -59,6 +61,7 @@ mod tests {
     #[test]
     fn nothing_that_users_write_changes_the_page() {
         assert_eq!(escaped("a|b_c\n<img>"), "a\\|b\\_c \\<img\\>");
+        assert_eq!([escaped("a\u{202e}b"), fenced("a\u{202e}b")], ["a b", "```text\nab\n```\n"]);
         assert_eq!(fenced("one\n```\n# two\u{1b}[0m"), "````text\none\n```\n# two[0m\n````\n");
     }
 }

@@ -17,6 +17,7 @@ mod providers;
 mod remote_state;
 mod repairs;
 mod rules;
+mod sensitive;
 mod syntax;
 #[cfg(test)]
 mod tests;
@@ -33,5 +34,6 @@ pub use module::{Module, Place, Reader, Remark};
 pub use providers::{LockedProvider, is_allowed_provider, locked_providers, usable_lock};
 pub use repairs::{Diagnosis, Fault, Mend, Repair};
 pub use rules::OUTDATED_PROVIDER;
+pub use sensitive::Sensitive;
 pub use syntax::SyntaxError;
 pub use variables::read_variables;

@@ -25,6 +25,7 @@ pub mod projects;
 mod report;
 mod respects;
 mod restrictions;
+pub mod sensitive;
 mod stored;
 mod templates;
 mod values;

@@ -26,7 +26,7 @@ fn shop((right, wrong): (&str, &str)) -> Deployed {
 fn with_facts(deployed: &Deployed, facts: ProjectFacts) -> State {
     let mut state = deployed.state.clone();
     let project = LocalProject { name: "shop".into(), ..LocalProject::default() }.encode_to_vec();
-    let row = ProjectFactsRow { project: "shop".into(), facts: Some(facts) }.encode_to_vec();
+    let row = ProjectFactsRow { project: "shop".into(), facts: Some(facts), sealed_values: Vec::new() }.encode_to_vec();
     for (operation, request) in [(local_projects::PUT, project), (facts::PUT, row)] {
         let mut run = DryRun { state: &mut state, scope: &deployed.scope, now: deployed.state.now() };
         run.apply(Command::Call(Call { operation: operation.into(), request })).unwrap();

@@ -115,6 +115,7 @@ impl Core {
             | local_projects::PUT_WITH_LIMITS
             | local_projects::SCALE
             | facts::PUT
+            | facts::PUT_WITH_SECRETS
             | outside::PUT => Ok(self.write_document_here(caller, method, body).await?.encode_to_vec()),
             "InterruptTask" => {
                 let task = self.interrupt_task(InterruptTaskRequest::decode(body)?).await?;

@@ -223,10 +223,25 @@ fn unchecked<'a>(findings: impl Iterator<Item = &'a Finding>) -> Vec<String> {
     causes.into_iter().map(line).collect()
 }
 
-/// Names and containers' messages must not move a terminal's cursor, or start a line of their own.
+/// Whether a character moves a terminal's cursor, breaks a line, reorders the text around it, or spells out an invisible text.
+#[must_use]
+pub fn is_unprintable(letter: char) -> bool {
+    let is_of_direction =
+        matches!(letter, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{206f}');
+    let is_invisible = matches!(letter, '\u{200b}' | '\u{feff}' | '\u{fff9}'..='\u{fffb}' | '\u{e0000}'..='\u{e007f}');
+    letter.is_control() || is_of_direction || is_invisible || matches!(letter, '\u{2028}' | '\u{2029}')
+}
+
+/// Names and containers' messages must not change how a text is displayed, or start a line of their own.
 #[must_use]
 pub fn printable(text: &str) -> String {
-    text.replace(char::is_control, " ")
+    text.replace(is_unprintable, " ")
+}
+
+/// Like [`printable`], but the text keeps its lines and its tabs.
+#[must_use]
+pub fn printable_lines(text: &str) -> String {
+    text.replace("\r\n", "\n").replace(|letter| is_unprintable(letter) && letter != '\n' && letter != '\t', " ")
 }
 
 fn with_verdict(findings: &[Finding], verdict: Verdict) -> impl Iterator<Item = &Finding> {

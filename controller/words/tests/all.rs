@@ -4,5 +4,6 @@
 mod events;
 mod failures;
 mod findings;
+mod mask;
 mod room;
 mod warnings;

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use drydock_words::findings::is_unprintable;
+
 /// One `testcase`.
 #[derive(Debug, Default)]
 pub struct Case {
@@ -63,7 +65,7 @@ fn escaped(text: &str) -> String {
             '\'' => out.push_str("&apos;"),
             '\n' | '\t' => out.push(letter),
             '\u{fffe}' | '\u{ffff}' => out.push(char::REPLACEMENT_CHARACTER),
-            letter if letter.is_control() => out.push(char::REPLACEMENT_CHARACTER),
+            letter if is_unprintable(letter) => out.push(char::REPLACEMENT_CHARACTER),
             letter => out.push(letter),
         }
     }
@@ -77,6 +79,7 @@ mod tests {
     #[test]
     fn nothing_that_users_write_ends_an_element() {
         assert_eq!(escaped("a<b> & \"c\" 'd'\n"), "a&lt;b&gt; &amp; &quot;c&quot; &apos;d&apos;\n");
+        assert_eq!(escaped("a\u{202e}b"), "a\u{fffd}b");
         assert_eq!(escaped("\u{1b}[31mred\0 ]]>"), "\u{fffd}[31mred\u{fffd} ]]&gt;");
     }
 }

@@ -6,7 +6,7 @@ use std::io::Write as _;
 use drydock_words::fit::wrapped;
 
 use super::reminder::Reminder;
-use super::terminal;
+use super::{secrets, terminal};
 
 /// Progress as asked for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, clap::ValueEnum)]
@@ -74,8 +74,8 @@ impl Live {
 
     /// Prints `lasting` lines for good, and `block` below them in place of the last block. On a terminal lines are broken between
     /// words, and of a block that is higher than it the end is left out.
-    pub fn show(&mut self, lasting: &[String], block: Vec<String>) {
-        let block = self.fitted(block);
+    pub fn show(&mut self, lasting: &[String], mut block: Vec<String>) {
+        block = self.fitted(&block);
         if lasting.is_empty() && block == self.block {
             return;
         }
@@ -83,15 +83,16 @@ impl Live {
         self.block = block;
     }
 
-    /// On a terminal lines are broken between words.
+    /// Lines are masked, and on a terminal broken between words.
     fn broken(&self, lines: &[String]) -> Vec<String> {
-        let Some(room) = self.room() else { return lines.to_vec() };
-        lines.iter().flat_map(|line| wrapped(line, room)).collect()
+        let lines = lines.iter().map(|line| secrets::shown(line));
+        let Some(room) = self.room() else { return lines.collect() };
+        lines.flat_map(|line| wrapped(&line, room)).collect()
     }
 
-    fn fitted(&self, block: Vec<String>) -> Vec<String> {
-        let Mode::Moving { height, .. } = self.mode else { return block };
-        self.broken(&block).into_iter().take(height.saturating_sub(1).max(1)).collect()
+    fn fitted(&self, block: &[String]) -> Vec<String> {
+        let Mode::Moving { height, .. } = self.mode else { return self.broken(block) };
+        self.broken(block).into_iter().take(height.saturating_sub(1).max(1)).collect()
     }
 
     /// Takes the block away; what was printed for good stays.
@@ -162,8 +163,8 @@ mod tests {
         assert_eq!(drawn(moving, &["a", "b", "c"]), "\x1b[3A\r\x1b[Jevent\none\ntwo and more\n");
         assert_eq!(drawn(moving, &[]), "\r\x1b[Jevent\none\ntwo and more\n");
         // A line that the terminal breaks would be two to it and one to us, and what is above its first row can't be redrawn.
-        assert_eq!(live(moving, &[]).fitted(block.to_vec()), ["one", "two and", "  more"]);
-        assert_eq!(live(Mode::Moving { width: 9, height: 3 }, &[]).fitted(block.to_vec()), ["one", "two and"]);
-        assert_eq!(live(Mode::Plain, &[]).fitted(block.to_vec()), block);
+        assert_eq!(live(moving, &[]).fitted(&block), ["one", "two and", "  more"]);
+        assert_eq!(live(Mode::Moving { width: 9, height: 3 }, &[]).fitted(&block), ["one", "two and"]);
+        assert_eq!(live(Mode::Plain, &[]).fitted(&block), block);
     }
 }

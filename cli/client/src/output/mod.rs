@@ -5,6 +5,7 @@ pub mod help;
 pub mod junit;
 pub mod live;
 pub mod reminder;
+pub mod secrets;
 pub mod table;
 pub mod terminal;
 pub mod words;
@@ -131,7 +132,7 @@ impl Screen {
     /// # Errors
     /// The output is closed.
     pub fn table(&self, table: &Table) -> Result<(), Failure> {
-        print(&table.clone().fitted(self.room).render(self.colour))
+        print(&table.clone().with_cells(secrets::shown).fitted(self.room).render(self.colour))
     }
 
     /// Prints a table that has rows.
@@ -147,7 +148,7 @@ impl Screen {
     /// # Errors
     /// The output is closed.
     pub fn line(&self, text: &str) -> Result<(), Failure> {
-        if self.format == Format::Table { self.text(&format!("{text}\n")) } else { Ok(()) }
+        if self.format == Format::Table { self.text(&(secrets::shown(text) + "\n")) } else { Ok(()) }
     }
 
     /// Prints sentences, on a terminal broken between words.
@@ -164,7 +165,7 @@ impl Screen {
     /// Prints a line on stderr, on a terminal broken between words.
     pub fn note(&self, text: &str) {
         let errors = std::io::stderr();
-        let text = format!("{text}\n");
+        let text = secrets::shown(text) + "\n";
         let text = if errors.is_terminal() { all_wrapped(&text, terminal::shown(&errors).0) } else { text };
         // Where stderr is gone there is nobody to tell.
         let _ = errors.lock().write_all(text.as_bytes());
@@ -176,7 +177,7 @@ impl Screen {
     /// The output is closed.
     pub fn aside(&self, text: &str) -> Result<(), Failure> {
         if self.is_for_people() {
-            return self.text(&format!("{text}\n"));
+            return self.line(text);
         }
         self.note(text);
         Ok(())
@@ -217,7 +218,7 @@ pub fn complain(text: &str) {
     let columns = if errors.is_terminal() { terminal::shown(&errors).0 } else { usize::MAX };
     let stays = |line: &str| is_of_file(line) || is_command(line);
     let in_room = |line: &str| if stays(line) { line.to_owned() } else { wrapped(line, columns).join("\n") };
-    let text: String = text.lines().map(|line| in_room(line) + "\n").collect();
+    let text: String = secrets::shown(text).lines().map(|line| in_room(line) + "\n").collect();
     let text = match text.strip_prefix("error:").filter(|_| has_colour(&errors)) {
         Some(rest) => format!("\x1b[1;31merror:\x1b[0m{rest}"),
         None => text,

@@ -19,7 +19,9 @@ impl Reminder {
     /// The subject completes the words "waiting for".
     pub fn start(subject: impl Into<String>) -> Self {
         // Without stderr there is nobody to remind.
-        Self::with_printer(subject.into(), FIRST_AFTER, |line| drop(std::io::stderr().write_all(line.as_bytes())))
+        Self::with_printer(subject.into(), FIRST_AFTER, |line| {
+            drop(std::io::stderr().write_all(super::secrets::shown(&line).as_bytes()))
+        })
     }
 
     fn with_printer(mut subject: String, first_after: Duration, print: impl Fn(String) + Send + 'static) -> Self {

@@ -69,6 +69,12 @@ impl Table {
         self.rows.push(shown.collect());
     }
 
+    /// The same table with each cell changed.
+    pub(super) fn with_cells(mut self, change: impl Fn(&str) -> String) -> Self {
+        self.rows.iter_mut().flatten().for_each(|cell| *cell = change(cell));
+        self
+    }
+
     /// Whether it has no rows.
     #[must_use]
     pub fn is_empty(&self) -> bool {

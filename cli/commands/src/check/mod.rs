@@ -28,8 +28,8 @@ use drydock_client::client::{Client, Kind};
 use drydock_client::context::Context;
 use drydock_client::failure::{EXIT_WAIT, Failure};
 use drydock_client::ids;
-use drydock_client::output::Screen;
 use drydock_client::output::reminder::Reminder;
+use drydock_client::output::{Screen, secrets};
 use drydock_proto::control::{
     CheckRequest, CheckResponse, Consequence, DismissFindingRequest, Dismissal, Finding, RestoreFindingRequest,
 };
@@ -335,6 +335,7 @@ pub fn report(
             screen.note(&format!("note: --dismiss {}:{} matches no finding.", wanted.name, wanted.resource));
         }
     }
+    secrets::mask().hide_in_report(&mut response);
     let summary = Summary { response: &response, demand: arguments.demand() };
     let is_of_files = arguments.templates.is_given() || !arguments.paths.is_empty();
     let style = Style { format: arguments.format, is_of_files, fallback_file };

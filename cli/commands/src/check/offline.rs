@@ -11,7 +11,7 @@ use drydock_check::offline::{Deployment, Names, Outside, Stack, doubt_if_avoided
 use drydock_check::{Account, Finding, is_failure};
 use drydock_client::context::Context;
 use drydock_client::failure::Failure;
-use drydock_client::output::words;
+use drydock_client::output::{secrets, words};
 use drydock_cloudformation::to_json;
 use drydock_kit::Scope;
 use drydock_kit::resources::entries;
@@ -382,6 +382,7 @@ impl Deployed {
                 }
             };
             environment.deployment.deploy(stack).map_err(refused)?;
+            secrets::learn(environment.deployment.mask.values());
             environment.stacks.push(stack.clone());
             for outline in environment.deployment.stacks() {
                 environment

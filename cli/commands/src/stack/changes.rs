@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use drydock_client::client::{Kind, client_token};
 use drydock_client::context::Context;
 use drydock_client::failure::Failure;
-use drydock_client::output::Table;
+use drydock_client::output::{Table, secrets};
 use drydock_client::pages;
 use drydock_cloudformation::{FILES, FROM_FILE, SKIP_UNSUPPORTED, is_supported};
 use drydock_kit::resources::{camel, items, text};
@@ -33,6 +33,7 @@ async fn overridden(context: &Context, stack: &Value) -> Result<Vec<String>, Fai
 
 /// Creates a change set, and returns its description.
 pub(super) async fn propose(wanted: &Wanted) -> Result<Value, Failure> {
+    wanted.learn_secrets();
     let stack = find(&wanted.context, &wanted.name).await?.filter(|stack| stack["StackStatus"] != "REVIEW_IN_PROGRESS");
     let overridden = match &stack {
         Some(stack) if wanted.keeps_parameters => overridden(&wanted.context, stack).await?,
@@ -117,9 +118,11 @@ fn differences(path: &str, before: &Value, after: &Value) -> Vec<String> {
 pub(super) fn show(wanted: &Wanted, proposed: &Value) -> Result<(), Failure> {
     let screen = &wanted.context.screen;
     if resource_changes(proposed).next().is_none() {
-        return screen.answer_line(proposed, || format!("No resource of {} would change.", wanted.name));
+        return screen.answer_line(&secrets::shown_document(proposed), || {
+            format!("No resource of {} would change.", wanted.name)
+        });
     }
-    screen.answer(proposed, || {
+    screen.answer(&secrets::shown_document(proposed), || {
         let mut table = Table::new(&["STACK", "ACTION", "RESOURCE", "TYPE", "CHANGE"]).spare(&["STACK", "TYPE"]);
         for change in resource_changes(proposed) {
             let action = match change["Replacement"].as_str() {

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use drydock_client::context::Context;
 use drydock_client::failure::Failure;
-use drydock_client::output::print;
+use drydock_client::output::{print, secrets};
 use drydock_proto::control::{CheckRequest, Finding, Verdict};
 use drydock_words::findings::{Detail, counts, lines};
 
@@ -70,6 +70,8 @@ pub(super) async fn conclude(
     }
     earlier.retain(|failure| findings.iter().all(|finding| id(finding) != id(failure)));
     findings.append(&mut earlier);
+    let mask = secrets::mask();
+    findings.iter_mut().for_each(|finding| mask.hide_in_finding(finding));
     let mut text = lines(&findings, Detail::Brief);
     if !text.is_empty() {
         text.insert(0, String::new());

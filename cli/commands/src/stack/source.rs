@@ -10,8 +10,9 @@ use drydock_client::client::Kind;
 use drydock_client::context::Context;
 use drydock_client::failure::Failure;
 use drydock_client::load::template::syntax_error;
+use drydock_client::output::secrets;
 use drydock_client::parameter_files;
-use drydock_cloudformation::{Includes, TEMPLATE_BYTES_MAX, Template, Unsupported, to_json};
+use drydock_cloudformation::{Includes, TEMPLATE_BYTES_MAX, Template, Unsupported, is_hidden, to_json};
 use drydock_kit::resources::{entries, text};
 use drydock_model::text_file;
 use drydock_proto::control::StatusRequest;
@@ -315,6 +316,14 @@ impl Wanted {
         });
         Ok(given.chain(pseudo.map(|(name, value)| (name.to_owned(), value.to_owned()))).collect())
     }
+
+    /// Has the values of its NoEcho parameters masked in all messages.
+    pub fn learn_secrets(&self) {
+        let root = to_json(&self.body).unwrap_or_default();
+        for (name, declaration) in entries(&root["Parameters"]).filter(|(_, declaration)| is_hidden(declaration)) {
+            secrets::learn(self.parameters.get(name).cloned().or_else(|| declaration.get("Default").map(text)));
+        }
+    }
 }
 
 /// A nested stack whose template is a local file.
@@ -442,6 +451,7 @@ impl StackInputs {
         for wanted in all {
             wanted.parameters.extend(values.clone().into_iter().filter(|(name, _)| wanted.declared.contains(name)));
             wanted.tags.extend(self.tags.iter().cloned());
+            wanted.learn_secrets();
         }
         Ok(())
     }

@@ -4,7 +4,7 @@
 use std::cell::RefCell;
 
 use drydock_client::output::live::{Live, Progress};
-use drydock_client::output::{Room, Screen, print};
+use drydock_client::output::{Room, Screen, print, secrets};
 use drydock_words::fit::all_wrapped;
 
 /// Where `up` prints.
@@ -32,7 +32,8 @@ impl Console {
 
     /// Prints a line for good, on a terminal broken between words; one that begins with spaces is to be copied, and stays whole.
     pub fn line(&self, text: &str) {
-        let line = format!("{text}\n");
+        // A value that is broken into lines wouldn't be recognized.
+        let line = secrets::shown(text) + "\n";
         match self.room {
             Room::Columns(columns) if !text.starts_with(' ') => self.text(&all_wrapped(&line, columns)),
             _ => self.text(&line),
@@ -44,7 +45,7 @@ impl Console {
         let mut live = self.live.borrow_mut();
         live.lift();
         // `up` goes on where nobody reads: the cluster is what was asked for.
-        let _ = print(text);
+        let _ = print(&secrets::shown(text));
         live.put_back();
     }
 

@@ -3,6 +3,8 @@
 mod copies;
 mod needs;
 mod repairs;
+mod sensitive;
+mod syntax;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

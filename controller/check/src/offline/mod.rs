@@ -31,6 +31,7 @@ pub(crate) use doubts::{Doubts, changed_by_placeholders};
 use drydock_cloudformation::Outline;
 use drydock_kit::{AwsError, Millis, MockKeyring, Query, Scope, State};
 use drydock_proto::control::ServiceCoverage;
+use drydock_words::mask::Mask;
 pub(crate) use fitting::{may_have_invented_size, texts};
 pub use gaps::refusal_findings;
 pub(crate) use gaps::{RULES, UNKNOWN, UNSUPPORTED};
@@ -67,8 +68,8 @@ pub struct Deployment {
     pub(crate) doubts: doubts::Doubts,
     unknowns: keys::Unknowns,
     exports: BTreeMap<String, String>,
-    /// The secret values in task definitions, which a rule may quote as the name of an image, a parameter or a log group.
-    secrets: Vec<String>,
+    /// The NoEcho values and the resolved references that its resources have got.
+    pub mask: Mask,
     /// What the deployment itself has found.
     report: Report,
     /// The services that weren't created, and the stacks whose services aren't even known.
@@ -97,7 +98,7 @@ impl Deployment {
             doubts: doubts::Doubts::default(),
             unknowns: keys::Unknowns::default(),
             exports: BTreeMap::new(),
-            secrets: Vec::new(),
+            mask: Mask::new(),
             report: Report::default(),
             absent: Vec::new(),
             existing: BTreeMap::new(),

@@ -4,14 +4,13 @@ use std::collections::BTreeMap;
 
 use drydock_cloudformation::placeholder;
 use drydock_proto::control::DeclaredResource;
+use drydock_words::mask::MASKED;
 
 use super::Deployment;
 use super::doubts::ID_BYTES_MIN;
 use super::fitting::UNKNOWN_PORT;
 use crate::Finding;
 
-/// Masking a shorter secret would garble ordinary words.
-const SECRET_BYTES_MIN: usize = 4;
 /// Longer texts aren't looked up.
 const ID_BYTES_MAX: usize = 400;
 /// The name of an import can contain a parameter's placeholder. Deeper ones stay as they are.
@@ -95,11 +94,8 @@ impl<'a> Names<'a> {
     /// A sentence with logical ids. Unknown values, and ids inside quotes or a longer word, are written as for `Fn::Sub`.
     #[must_use]
     pub fn readable(&self, sentence: &str) -> String {
-        let mut readable = sentence.to_owned();
-        let secrets = self.deployment.into_iter().flat_map(|deployment| &deployment.secrets);
-        for secret in secrets.filter(|secret| secret.len() >= SECRET_BYTES_MIN) {
-            readable = readable.replace(secret.as_str(), "****");
-        }
+        let mut readable =
+            self.deployment.map_or_else(|| sentence.to_owned(), |deployment| deployment.mask.hide(sentence));
         for _ in 0..NESTING_MAX {
             readable = readable.split_inclusive(' ').map(|word| self.word(word)).collect();
             if self.deployment.is_none() || !placeholder::is_placeholder(&readable) {
@@ -117,7 +113,7 @@ impl<'a> Names<'a> {
         if finding.fix.contains('"') && finding.fix.contains("${") {
             finding.fix.push_str(" A text with ${…} needs Fn::Sub.");
         }
-        for resource in finding.resource.iter_mut().filter(|resource| resource.name.contains("****")) {
+        for resource in finding.resource.iter_mut().filter(|resource| resource.name.contains(MASKED)) {
             resource.id = self.readable(&resource.id);
         }
         let resources = finding.resource.iter_mut().chain(&mut finding.affected);

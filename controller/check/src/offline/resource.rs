@@ -3,7 +3,7 @@
 use drydock_cloudformation::dry::{self, Expected, Misfit};
 use drydock_cloudformation::ordering::Race;
 use drydock_cloudformation::proto::state::{PlannedResource, StackResource};
-use drydock_cloudformation::{Likeness, resolve};
+use drydock_cloudformation::{Likeness, hidden_values, resolve};
 use drydock_kit::Origin;
 use drydock_kit::Outcome;
 use drydock_kit::resources::{Failure, ResourceType, entries, text};
@@ -16,7 +16,7 @@ use drydock_words::findings::SERVICE;
 use serde_json::Value;
 
 use super::doubts::is_modifier;
-use super::fitting::{DEFINITION_TYPES, Repairs, texts};
+use super::fitting::{Repairs, texts};
 use super::guesses::{WHOLE, of_absence};
 use super::parts::{Part, Remainder};
 use super::refusals::{self, Blame};
@@ -50,19 +50,6 @@ pub(super) struct Premature {
     done: usize,
 }
 
-/// The properties of a resource, without functions and dynamic references.
-struct Resolved {
-    properties: Value,
-    /// The texts that came from secrets and NoEcho parameters.
-    secrets: Vec<String>,
-}
-
-impl Resolved {
-    fn masked(&self, message: &str) -> String {
-        self.secrets.iter().fold(message.to_owned(), |message, secret| message.replace(secret, "****"))
-    }
-}
-
 impl StackRun<'_> {
     pub(super) fn create(&mut self, planned: &PlannedResource, is_last_chance: bool) -> Progress {
         let named = self.named(&planned.logical_id, &planned.r#type);
@@ -70,8 +57,8 @@ impl StackRun<'_> {
         // Findings use this id if the resource can't be created.
         self.deployment.doubts.mark_guessed(&named.id, &guesses);
         let absence = of_absence(&planned.logical_id, &planned.r#type);
-        let Resolved { properties, secrets } = match self.resolve(planned) {
-            Ok(resolved) => resolved,
+        let properties = match self.resolve(planned) {
+            Ok(properties) => properties,
             Err(_) if !is_last_chance => return Progress::Postponed,
             Err(message) => {
                 self.refuse(named, Blame::Drydock, &message);
@@ -96,21 +83,17 @@ impl StackRun<'_> {
             }
             return Progress::Done;
         }
-        self.create_known(planned, kind, &Resolved { properties, secrets }, is_last_chance)
+        self.create_known(planned, kind, &properties, is_last_chance)
     }
 
     fn create_known(
         &mut self,
         planned: &PlannedResource,
         kind: &ResourceType,
-        resolved: &Resolved,
+        properties: &Value,
         is_last_chance: bool,
     ) -> Progress {
-        let Resolved { properties, secrets } = resolved;
         let named = self.named(&planned.logical_id, &planned.r#type);
-        if DEFINITION_TYPES.contains(&kind.name) {
-            self.deployment.secrets.extend(secrets.iter().filter(|secret| !crate::is_placeholder(secret)).cloned());
-        }
         let mut repairs = Repairs::default();
         let fitted = repairs.fit(&self.deployment.scope, kind.name, properties.clone());
         let guesses = &self.guesses(planned, properties) | &self.guesses_of_repairs(planned, &repairs);
@@ -132,7 +115,7 @@ impl StackRun<'_> {
                 if !is_last_chance {
                     self.deployment.state = before;
                     if matches!(refusal.origin, Some(Origin::Missing(_))) && !is_guessed {
-                        let message = resolved.masked(&refusal.message);
+                        let message = self.deployment.mask.hide(&refusal.message);
                         self.premature
                             .insert(planned.logical_id.clone(), Premature { message, done: self.history.len() });
                     }
@@ -144,7 +127,7 @@ impl StackRun<'_> {
                 {
                     Remainder { creation, refused } = remainder;
                 }
-                lacks.extend(self.report_refusals(planned, resolved, &fitted, &repairs, &refusal, &refused));
+                lacks.extend(self.report_refusals(planned, properties, &fitted, &repairs, &refusal, &refused));
             } else if let Some(first_turn) = self.premature.remove(&planned.logical_id) {
                 self.note_race(planned, kind, &fitted, first_turn);
             }
@@ -174,7 +157,7 @@ impl StackRun<'_> {
     fn report_refusals(
         &mut self,
         planned: &PlannedResource,
-        resolved: &Resolved,
+        properties: &Value,
         fitted: &Value,
         repairs: &Repairs,
         first: &Failure,
@@ -187,14 +170,15 @@ impl StackRun<'_> {
         for (part, refusal) in hidden.map(|(part, refusal)| (Some(*part), refusal)).chain([(culprit, first)]) {
             let is_guessed = has_unknown_parts
                 || self.deployment.collides_with_saved(fitted, refusal)
-                || self.may_be_refused_for_guess(planned, &resolved.properties, repairs, part);
+                || self.may_be_refused_for_guess(planned, properties, repairs, part);
             let blame = match refusals::blame(&self.deployment.doubts, &planned.r#type, fitted, refusal, part) {
                 Blame::Template if is_guessed => Blame::Unknown,
                 blame => blame,
             };
             let named = self.named(&planned.logical_id, &planned.r#type);
             let fix = gaps::fix_for(&planned.r#type, refusal.origin.as_ref());
-            self.refuse_with_fix(named, blame, &resolved.masked(&refusal.message), fix);
+            let message = self.deployment.mask.hide(&refusal.message);
+            self.refuse_with_fix(named, blame, &message, fix);
         }
         if refused.is_empty() {
             return self.lacks(planned, None, &first.message);
@@ -230,21 +214,21 @@ impl StackRun<'_> {
         }
     }
 
-    fn resolve(&self, planned: &PlannedResource) -> Result<Resolved, String> {
+    /// The properties without functions and dynamic references. The secrets among them are masked from now on.
+    fn resolve(&mut self, planned: &PlannedResource) -> Result<Value, String> {
         let declared = serde_json::from_str(&planned.properties).map_err(|error| error.to_string())?;
-        let evaluated = self.evaluate(&declared).map_err(|mistake| mistake.message)?;
-        let mut properties = evaluated.clone();
+        let mut properties = self.evaluate(&declared).map_err(|mistake| mistake.message)?;
+        let secrets: Vec<String> =
+            texts(&properties).into_iter().flat_map(|text| hidden_values(&self.deployment.keys(), text)).collect();
+        self.deployment.mask.extend(secrets.iter().filter(|secret| !crate::is_placeholder(secret)));
         // A nested stack must still see which of its parameters are secret.
         if planned.r#type != NESTED_STACK {
             resolve(&self.deployment.keys(), &mut properties).map_err(|error| error.message)?;
         }
-        let pairs = texts(&evaluated).into_iter().zip(texts(&properties));
-        let changed = pairs.filter(|(before, after)| before != after && !after.is_empty());
-        let secrets = changed.map(|(_, after)| after.to_owned()).collect();
         if let Some(saved) = self.deployment.saved.as_ref().filter(|_| planned.r#type != NESTED_STACK) {
             saved.progress.localize(&mut properties);
         }
-        Ok(Resolved { properties, secrets })
+        Ok(properties)
     }
 
     /// Replaces a zone, a VPC, a target group or a cluster from outside the templates. The services accept unknown subnets, groups and roles as they are.

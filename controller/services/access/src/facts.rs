@@ -11,6 +11,8 @@ use crate::{GLOBAL, ensure};
 
 /// The name of the write that stores a [`ProjectFactsRow`].
 pub const PUT: &str = "access:PutProjectFacts";
+/// The same for a row that has sealed values, which earlier releases would drop.
+pub const PUT_WITH_SECRETS: &str = "access:PutProjectFactsWithSecrets";
 /// Larger facts are refused, because they must fit into one entry of the log.
 const FACTS_KIB_MAX: usize = 480;
 
@@ -24,10 +26,21 @@ pub fn list(state: &State) -> Vec<ProjectFacts> {
     state.documents::<ProjectFactsRow>(&GLOBAL, "").into_iter().filter_map(|row| row.facts).collect()
 }
 
-/// The facts of one project, which are empty until it stores some.
+/// The row of one project, which is empty until it stores some facts.
 #[must_use]
-pub fn of(state: &State, project: &str) -> ProjectFacts {
-    state.document::<ProjectFactsRow>(&GLOBAL, project).and_then(|row| row.facts).unwrap_or_default()
+pub fn of(state: &State, project: &str) -> ProjectFactsRow {
+    let empty = || ProjectFactsRow {
+        project: project.to_owned(),
+        facts: Some(ProjectFacts::default()),
+        sealed_values: Vec::new(),
+    };
+    state.document(&GLOBAL, project).unwrap_or_else(empty)
+}
+
+/// The oldest write that can store a row.
+#[must_use]
+pub const fn write_for(row: &ProjectFactsRow) -> &'static str {
+    if row.sealed_values.is_empty() { PUT } else { PUT_WITH_SECRETS }
 }
 
 /// The checks that need no state.

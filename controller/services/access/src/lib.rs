@@ -10,6 +10,7 @@ pub mod masks;
 pub mod members;
 pub mod outside;
 pub mod roles;
+pub mod sensitive;
 pub mod tokens;
 pub mod users;
 
@@ -21,7 +22,7 @@ pub mod proto {
 use drydock_kit::Origin::{self, Gap};
 use drydock_kit::{
     Actor, Apply, AwsError, Call, Document, DocumentKind, ExceptionName, Integration, SCHEMA_FAIR_STORES,
-    SCHEMA_KEPT_DATA, SCHEMA_STRICTER, Service, State, apply_message,
+    SCHEMA_KEPT_DATA, SCHEMA_SEALED, SCHEMA_STRICTER, Service, State, apply_message,
 };
 use drydock_proto::state::LocalProjectRow;
 use drydock_state::Command;
@@ -49,6 +50,7 @@ pub static SERVICE: Service = Service {
         (local_projects::SCALE, |apply, request| apply_message(apply, request, local_projects::scale)),
         (local_projects::DELETE, |apply, request| apply_message(apply, request, local_projects::delete)),
         (facts::PUT, |apply, request| apply_message(apply, request, facts::put)),
+        (facts::PUT_WITH_SECRETS, |apply, request| apply_message(apply, request, facts::put)),
         (outside::PUT, |apply, request| apply_message(apply, request, outside::put)),
     ],
     kinds: &[
@@ -64,6 +66,7 @@ pub static SERVICE: Service = Service {
     integration: Some(&Access),
     ..Service::new(proto::DESCRIPTORS, proto::WIRES, |write| match write {
         CHANGE => SCHEMA_STRICTER,
+        facts::PUT_WITH_SECRETS => SCHEMA_SEALED,
         facts::PUT | outside::PUT | local_projects::PUT_WITH_LIMITS | local_projects::SCALE => SCHEMA_FAIR_STORES,
         _ => SCHEMA_KEPT_DATA,
     })
@@ -77,7 +80,8 @@ impl Integration for Access {
     }
 
     fn sealed(&self, state: &State) -> Vec<Sealed> {
-        Some(Trust::of(state)).filter(Trust::is_enabled).map(|trust| Sealed::new(trust.seed)).into_iter().collect()
+        let seed = Some(Trust::of(state)).filter(Trust::is_enabled).map(|trust| Sealed::new(trust.seed));
+        seed.into_iter().chain(sensitive::sealed(state)).collect()
     }
 }
 

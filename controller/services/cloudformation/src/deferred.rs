@@ -3,13 +3,14 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
-use drydock_kit::AwsError;
 use drydock_kit::Origin::{self, Aws, Gap};
 use drydock_kit::resources::text;
 use drydock_kit::table::Members;
+use drydock_kit::{AwsError, Query};
 use serde_json::Value;
 
 use crate::keys::{Keys, is_bootstrap_version};
+use crate::proto::state::Stack;
 use crate::{invalid, placeholder};
 
 /// The start of every reference.
@@ -70,6 +71,41 @@ fn decode(argument: &str) -> Result<Vec<u8>, AwsError> {
 /// A text with the values of its NoEcho parameters.
 pub(crate) fn unseal(keys: &Keys<'_>, text: &str) -> Result<String, AwsError> {
     replace(text, SEALED, |sealed| keys.open(&decode(sealed)?))
+}
+
+/// The NoEcho values in a text, and the values of its references to secrets. A reference that can't be resolved has reached no resource.
+#[must_use]
+pub fn hidden_values(keys: &Keys<'_>, text: &str) -> Vec<String> {
+    let mut values = Vec::new();
+    let mut pending = vec![text.to_owned()];
+    while let Some(text) = pending.pop() {
+        values.extend(arguments(&text, SEALED).filter_map(|sealed| keys.open(&decode(sealed).ok()?).ok()));
+        let Ok(plain) = unseal(keys, &text) else { continue };
+        for reference in arguments(&plain, REFERENCE) {
+            let inner = reference.strip_prefix("drydock:").and_then(|own| decode(own.split_once(':')?.1).ok());
+            match inner {
+                Some(inner) => pending.push(String::from_utf8_lossy(&inner).into_owned()),
+                None if reference.starts_with("ssm:") => {}
+                None => values.extend(resolve_text(keys, &format!("{REFERENCE}{reference}}}}}"), false).ok()),
+            }
+        }
+    }
+    values
+}
+
+/// The [`hidden_values`] of the resources of a region's stacks.
+#[must_use]
+pub fn hidden_values_of_stacks(query: &Query<'_>, keys: &Keys<'_>) -> Vec<String> {
+    let stacks = query.state.documents::<Stack>(query.scope, "");
+    let planned = stacks.iter().flat_map(|stack| stack.current_plan(query.state, query.scope).resources);
+    let created = stacks.iter().flat_map(|stack| stack.resources(query.state, query.scope));
+    let properties = planned.map(|resource| resource.properties).chain(created.map(|resource| resource.properties));
+    properties.filter(|text| text.contains(REFERENCE)).flat_map(|text| hidden_values(keys, &text)).collect()
+}
+
+/// The text between the start and the closing braces of each reference.
+fn arguments<'a>(text: &'a str, start: &'a str) -> impl Iterator<Item = &'a str> {
+    text.split(start).skip(1).filter_map(|rest| Some(rest.split_once("}}")?.0))
 }
 
 /// The value of a parameter that isn't secure.

@@ -39,7 +39,7 @@ pub mod proto {
 }
 
 pub use actors::actor;
-pub use deferred::resolve;
+pub use deferred::{hidden_values, hidden_values_of_stacks, resolve};
 use drydock_kit::Origin;
 use drydock_kit::{AwsError, DocumentKind, SCHEMA_STRICTER, Service, Timer, apply_message, refused};
 pub use engine::spelling::respelled;
@@ -57,6 +57,7 @@ use serde_json::Value;
 pub use skipped::{SKIP_UNSUPPORTED, is_supported, placeholders};
 pub use template::include::Includes;
 pub use template::packaging::Artifact;
+pub use template::parameters::is_hidden;
 pub use template::text::to_json;
 pub use template::unsupported::Unsupported;
 pub use template::{TEMPLATE_BYTES_MAX, Template};

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use drydock_check::live::{self, Facts};
-use drydock_check::{Account, Draft, Report, dismissal, evidence, network, projects};
+use drydock_check::{Account, Draft, Report, dismissal, evidence, network, projects, sensitive};
 use drydock_dashboard::{Explains as _, Periods};
 use drydock_kit::{Keyring, Millis, Query, Scope, State};
 use drydock_proto::agent::Evidence;
@@ -17,6 +17,7 @@ use drydock_state::query::{Survey, Topology};
 use drydock_state::row::{ServiceRow, TaskRow};
 use drydock_state::{RevisionKey, ServiceKey};
 use drydock_words::findings::concerns;
+use drydock_words::mask::Mask;
 
 use crate::control::explain::Explainer;
 use crate::core::Core;
@@ -54,6 +55,8 @@ pub(crate) struct Examination {
     pub(crate) findings: Vec<Finding>,
     /// What the deployments of projects couldn't create, and what they have assumed.
     gaps: Coverage,
+    /// The findings' words are masked already. Their ids must be masked when they leave the cluster.
+    pub(crate) mask: Mask,
 }
 
 impl Examination {
@@ -107,8 +110,17 @@ impl Examination {
             regions.insert(scope.region.clone(), modelled);
         }
         let modelled_at = previous.map_or(now, |previous| previous.modelled_at);
-        Self { index: version.index, modelled_at, regions, observed, findings, gaps: Coverage::default() }
-            .with_deployments(&Account::new(Query::at(state, &core.scope, now)))
+        Self {
+            index: version.index,
+            modelled_at,
+            regions,
+            observed,
+            findings,
+            gaps: Coverage::default(),
+            mask: Mask::new(),
+        }
+        .with_deployments(&Account::new(Query::at(state, &core.scope, now)))
+        .masked(previous.map_or_else(|| Self::mask_of(core, state), |previous| previous.mask.clone()))
     }
 
     /// A check that takes the resources for one part of an account, and ignores everything that runs. Nothing keeps its result.
@@ -140,8 +152,17 @@ impl Examination {
         let account = &core.scope.account;
         let assumption = format!("The check assumes the region {} and the account {account}.", names.join(", "));
         let gaps = Coverage { services: Vec::new(), assumptions: vec![assumption] };
-        Self { index: version.index, modelled_at: now, regions, observed: Arc::default(), findings, gaps }
-            .with_deployments(&Account::new(Query::at(state, &core.scope, now)))
+        Self {
+            index: version.index,
+            modelled_at: now,
+            regions,
+            observed: Arc::default(),
+            findings,
+            gaps,
+            mask: Mask::new(),
+        }
+        .with_deployments(&Account::new(Query::at(state, &core.scope, now)))
+        .masked(Self::mask_of(core, state))
     }
 
     fn with_deployments(mut self, home: &Account<'_>) -> Self {
@@ -151,6 +172,17 @@ impl Examination {
         self.gaps.services.extend(services);
         self.gaps.assumptions.extend(assumptions);
         self
+    }
+
+    fn masked(mut self, mask: Mask) -> Self {
+        self.findings.iter_mut().for_each(|finding| mask.hide_in_words(finding));
+        Self { mask, ..self }
+    }
+
+    /// The values that no finding may show.
+    pub(crate) fn mask_of(core: &Core, state: &State) -> Mask {
+        let regions = Self::scopes(state, &core.scope).map(|scope| Query::new(state, scope));
+        sensitive::mask(state, regions, core.host().vault())
     }
 
     /// The services of all regions.
@@ -187,7 +219,9 @@ impl Examination {
     /// The most serious findings that concern any of these resources.
     pub(crate) fn about(&self, ids: &[String]) -> Vec<Finding> {
         let concerning = self.findings.iter().filter(|finding| ids.iter().any(|id| concerns(finding, id)));
-        concerning.take(EXPLAINED_FINDINGS_MAX).cloned().collect()
+        let mut findings: Vec<Finding> = concerning.take(EXPLAINED_FINDINGS_MAX).cloned().collect();
+        findings.iter_mut().for_each(|finding| self.mask.hide_in_finding(finding));
+        findings
     }
 
     /// Includes what was observed of the task, even if a later revision has corrected that.
@@ -201,6 +235,7 @@ impl Examination {
         drydock_check::locate(&account, &mut outdated);
         findings.append(&mut outdated);
         dismissal::apply(&drydock_access::dismissals::list(query.state), &mut findings);
+        findings.iter_mut().for_each(|finding| self.mask.hide_in_finding(finding));
         findings
     }
 }

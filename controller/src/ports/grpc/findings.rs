@@ -95,7 +95,13 @@ impl Findings for FindingsApi {
             let vault: &dyn Keyring = core.host().vault();
             let query = Query::at(&version.state, &scope, core.clock.now_ms());
             let calls = core.access.calls.of_region(&scope.region);
-            deployment::examine(query, *request, &evidence, &calls, may_learn_keys.then_some(vault))
+            let examined = deployment::examine(query, *request, &evidence, &calls, may_learn_keys.then_some(vault));
+            examined.map(|mut response| {
+                let mask = Examination::mask_of(core, &version.state);
+                let lists = [&mut response.start_failures, &mut response.target_failures, &mut response.findings];
+                lists.into_iter().flatten().for_each(|finding| mask.hide_in_finding(finding));
+                response
+            })
         });
         Ok(with_index(examining.await?.map_err(ApiError::from)?, index))
     }
@@ -150,6 +156,7 @@ fn respond(core: &Core, examination: &Examination, request: &CheckRequest) -> Re
     findings.retain(|finding| resources(finding).any(|resource| is_wanted(&resource.region)));
     live::select(&regions, request, &mut findings)?;
     dismissal::apply(&request.dismissals, &mut findings);
+    findings.iter_mut().for_each(|finding| examination.mask.hide_in_finding(finding));
     let mut bytes = 0;
     let fitting = findings.iter().take(FINDINGS_MAX).take_while(|finding| {
         bytes += finding.encoded_len();

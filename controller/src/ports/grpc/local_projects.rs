@@ -5,11 +5,12 @@ use std::sync::Arc;
 use drydock_access::facts::{self, ProjectFactsRow};
 use drydock_access::local_projects::{self, DELETE, PUT, SCALE};
 use drydock_access::outside::{self, Policies};
+use drydock_access::sensitive;
 use drydock_controller_hooks::host::caller::Caller;
 use drydock_controller_hooks::host::errors::{ApiError, UPGRADE_FIRST};
 use drydock_kit::Origin::Gap;
 use drydock_kit::authorization::Permission;
-use drydock_kit::{AwsError, SCHEMA_FAIR_STORES, SCHEMA_KEPT_DATA};
+use drydock_kit::{AwsError, SCHEMA_FAIR_STORES, SCHEMA_KEPT_DATA, SCHEMA_SEALED};
 use drydock_proto::control::local_projects_server::LocalProjects;
 use drydock_proto::control::{
     DeleteLocalProjectRequest, DescribeOutsideRequest, DescribeOutsideResponse, ListLocalProjectsRequest,
@@ -38,13 +39,20 @@ impl LocalProjects for LocalProjectsApi {
         let absence = || ApiError::from(AwsError::invalid_parameter(Gap, "The request must have a project."));
         let project = request.get_ref().project.as_ref().ok_or_else(absence)?;
         local_projects::validate(project).map_err(ApiError::from)?;
-        let mut changed = request.get_ref().facts.as_ref();
-        changed.map(facts::validate).transpose().map_err(ApiError::from)?;
+        let mut given = request.get_ref().facts.clone();
+        let values = given.as_mut().map_or_default(|given| std::mem::take(&mut given.sensitive_values));
+        given.as_ref().map(facts::validate).transpose().map_err(ApiError::from)?;
         let caller = self.admit(&request, "drydock:PutLocalProject", &project.name)?;
-        // Every deployment states its facts, and only a change may end an upgrade.
-        if let Some(given) = changed {
-            let version = self.core.read_strong().await?;
-            changed = changed.filter(|_| *given != facts::of(&version.state, &project.name));
+        let mut changed = None;
+        if given.is_some() {
+            let stored = facts::of(&self.core.read_strong().await?.state, &project.name);
+            // During an upgrade from a release that can't store the values, only the deploying command masks them.
+            let can_seal = self.core.next_schema() >= SCHEMA_SEALED || self.core.can_finish_upgrade();
+            let values = if can_seal { values } else { Vec::new() };
+            let sealed_values = sensitive::seal(self.core.host().vault(), &stored, values).map_err(ApiError::from)?;
+            // Every deployment states its facts, and only a change may end an upgrade.
+            changed = Some(ProjectFactsRow { project: project.name.clone(), facts: given, sealed_values })
+                .filter(|row| *row != stored);
         }
         let write = local_projects::write_for(project);
         if (changed.is_some() || write != PUT)
@@ -54,9 +62,8 @@ impl LocalProjects for LocalProjectsApi {
             return Err(Status::failed_precondition(UPGRADE_FIRST));
         }
         let mut index = Box::pin(self.core.on_leader(&caller, write, project)).await?;
-        if changed.is_some() {
-            let row = ProjectFactsRow { project: project.name.clone(), facts: changed.cloned() };
-            index = Box::pin(self.core.on_leader(&caller, facts::PUT, &row)).await?;
+        if let Some(row) = &changed {
+            index = Box::pin(self.core.on_leader(&caller, facts::write_for(row), row)).await?;
         }
         Ok(with_index(LocalProjectChanged {}, index))
     }

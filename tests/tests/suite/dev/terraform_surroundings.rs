@@ -1,5 +1,7 @@
 //! A Terraform stack that is one part of an account, under `drydock dev` and `drydock check PATH`.
 
+mod secrets;
+
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;

@@ -71,6 +71,7 @@ pub(super) fn read(file: &Path, parameters: &BTreeMap<String, String>, site: &Si
         return Err(wrong(file, format!("the template has no parameter {name}")));
     }
     wanted.parameters.clone_from(parameters);
+    wanted.learn_secrets();
     if site.is_check {
         drydock_commands::check::note_matched_files(&wanted);
     }

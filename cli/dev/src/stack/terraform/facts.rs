@@ -193,10 +193,11 @@ fn is_downloaded(file: &Path) -> bool {
 
 /// Adds the facts of one stack to those of its project.
 pub(super) fn add(all: &mut ProjectFacts, more: ProjectFacts) {
-    let ProjectFacts { doubts, declarations, findings, absent_services, assumptions } = more;
+    let ProjectFacts { doubts, declarations, findings, absent_services, assumptions, sensitive_values } = more;
     all.doubts.extend(doubts);
     all.declarations.extend(declarations);
     all.findings.extend(findings);
     all.absent_services.extend(absent_services);
     all.assumptions.extend(assumptions);
+    all.sensitive_values.extend(sensitive_values);
 }

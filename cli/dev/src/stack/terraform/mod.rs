@@ -6,6 +6,7 @@ mod facts;
 mod launch;
 mod mirror;
 mod report;
+mod sensitive;
 mod state;
 mod steps;
 mod survey;
@@ -22,6 +23,7 @@ use std::path::{Path, PathBuf};
 use doubts::Guesses;
 use drydock_client::client::Kind;
 use drydock_client::failure::Failure;
+use drydock_client::output::secrets;
 use drydock_client::output::words::name_of;
 use drydock_project::plan::Terraform;
 use drydock_proto::control::ProjectFacts;
@@ -115,7 +117,8 @@ pub(super) async fn deploy(stack: &Terraform, site: &Site) -> Result<Deployed, F
     let applied_file = site.state_folder.join(APPLIED_FILE);
     let facts_file = site.state_folder.join(FACTS_FILE);
     let mut state = State::read(site)?;
-    let is_current = match files::read_optional(&applied_file)? {
+    sensitive::learn_recorded(site)?;
+    let is_current = match files::read_optional(&applied_file)?.filter(|_| sensitive::is_recorded(site)) {
         Some(applied) => {
             applied == digest(&workspace, &state.deployed()).await? && !was_rolled_back(site, &state).await?
         }
@@ -240,6 +243,7 @@ async fn change<'a>(
     });
     let mut report = Report::new(root, workspace, prepared);
     let ending = workspace.runner.run(&mut command, |line| report.observe(line)).await?;
+    sensitive::learn_recorded(workspace.site)?;
     report.end(ending);
     Ok(report)
 }
@@ -250,6 +254,7 @@ pub(super) async fn plan(stack: &Terraform, site: &Site) -> Result<(), Failure> 
     let workspace = Workspace::open(&root.stack, site).await?;
     let prepared = Box::pin(workspace.prepare("plan", &attempts::earlier_repairs(&workspace)?)).await?;
     let mut command = launch::command(&workspace, &prepared)?;
+    sensitive::learn_recorded(site)?;
     command.args(["-detailed-exitcode", "-compact-warnings"]);
     let mut progress = Progress::new(screen, "planning");
     let mut printed = Ok(());
@@ -260,7 +265,7 @@ pub(super) async fn plan(stack: &Terraform, site: &Site) -> Result<(), Failure> 
         let is_noise =
             [": Refreshing state...", ": Reading...", ": Read complete"].iter().any(|part| line.contains(part));
         if printed.is_ok() && !is_noise && !has_errors {
-            printed = screen.text(&format!("{line}\n"));
+            printed = screen.text(&(secrets::shown(line) + "\n"));
         }
     };
     let ending = workspace.runner.run(&mut command, observe).await?;

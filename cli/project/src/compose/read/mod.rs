@@ -1,6 +1,7 @@
 //! Reads a project with Compose's `config` command, which merges files, applies profiles and substitutes variables.
 
 mod program;
+mod secrets;
 mod short_forms;
 mod sources;
 
@@ -8,13 +9,14 @@ use std::io::Read as _;
 use std::path::Path;
 
 use drydock_client::failure::Failure;
+use drydock_client::output::secrets::learn;
 use serde::Deserialize as _;
 use serde_json::Value;
 
 use self::program::Compose;
 use super::Source;
 use super::convert::Target;
-use super::model::{Project, Service};
+use super::model::{FileSource, Project, Service};
 
 /// Characters of a project's name. A longer name is shortened.
 const NAME_LENGTH_MAX: usize = 40;
@@ -23,6 +25,9 @@ const CONFIG_BYTES_MAX: u64 = 32 * 1_024;
 
 pub(super) fn project(source: &Source, target: Target) -> Result<Project, Failure> {
     let folder = sources::project_folder(source);
+    let files = sources::all(source, &folder);
+    let shell = std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
+    learn(secrets::of(&files, &shell.collect()));
     let compose = Compose::find(source, &folder)?;
     let (mut document, warnings) = compose.config()?;
     if compose.is_legacy {
@@ -44,7 +49,11 @@ pub(super) fn project(source: &Source, target: Target) -> Result<Project, Failur
                 let Some(variable) = &definition.environment else { continue };
                 definition.content = compose.variables(&[variable])?.remove(variable);
             }
-            project.sources = sources::all(source, &folder);
+            // A finding can quote a container's log. The plan reports a file that is missing.
+            let text_of =
+                |secret: &FileSource| secret.content.clone().or_else(|| small_text(secret.file.as_ref()?).ok()?);
+            learn(secrets::unpublished(&files, project.secrets.values().filter_map(text_of)));
+            project.sources = files;
             project.folder = folder.clone();
         }
     }

@@ -56,7 +56,9 @@ pub(super) fn bind(
     }
 }
 
-pub(crate) fn is_hidden(declaration: &Value) -> bool {
+/// Whether a parameter is declared with `NoEcho`.
+#[must_use]
+pub fn is_hidden(declaration: &Value) -> bool {
     text(&declaration["NoEcho"]).eq_ignore_ascii_case("true")
 }
 

@@ -10,6 +10,7 @@ use serde_json::Value;
 
 use super::Workspace;
 use crate::stack::files;
+use crate::stack::terraform::sensitive;
 use crate::stack::terraform::survey::unreadable;
 
 type Values = BTreeMap<String, Value>;
@@ -52,6 +53,7 @@ impl Workspace<'_> {
 
     /// Sets the variables that have no value, and returns the attributes of the replaced blocks by their sources.
     pub(super) async fn invent(&self, configuration: &mut Configuration) -> Result<Values, Failure> {
+        sensitive::learn_declared(configuration, self.site)?;
         let surroundings = self.site.surroundings().await?;
         let endpoint = &self.runner.endpoint;
         while let unset @ [_, ..] = &configuration.unset()[..] {
