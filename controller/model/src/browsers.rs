@@ -71,12 +71,6 @@ pub enum Refusal {
     /// A page of another origin sent it.
     #[error("A web page of another origin sent this request, and such pages have no say here.")]
     Page,
-    /// A page of another origin asks for an object that wasn't opened to it.
-    #[error(
-        "A web page of another origin asked for an object that isn't public, and that no CORS rule opens to the page. For a \
-         presigned URL, check that it hasn't expired, and give the page and the endpoint the same host name."
-    )]
-    Object,
     /// It asks for a name that may be anybody's, who may have pointed it here after his page was loaded.
     #[error(
         "The host name {0} isn't allowed on this port. To allow it, pass `--public-name {0}` to `drydock up` or `drydock controller`."
@@ -89,7 +83,7 @@ impl Refusal {
     #[must_use]
     pub fn status(&self) -> u16 {
         match self {
-            Self::Page | Self::Object => 403,
+            Self::Page => 403,
             Self::Name(_) => 421,
         }
     }

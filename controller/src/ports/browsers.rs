@@ -3,11 +3,14 @@
 
 use std::convert::Infallible;
 use std::future::{Ready, ready};
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use drydock_model::browsers::{PublicNames, Refusal, Way};
+use drydock_model::published::split_authority;
 use futures_util::future::Either;
+use http::header::USER_AGENT;
 use http::uri::Authority;
 use http::{HeaderMap, HeaderValue, Request, Response, StatusCode, Uri};
 use tonic::body::Body;
@@ -22,7 +25,20 @@ fn way<'a>(uri: &'a Uri, headers: &'a HeaderMap) -> Way<'a> {
 /// # Errors
 /// It may not.
 pub(crate) fn check(names: &PublicNames, uri: &Uri, headers: &HeaderMap) -> Result<(), Refusal> {
-    names.check(&way(uri, headers))
+    let way = way(uri, headers);
+    names.check(&way)?;
+    let is_browser = headers.get(USER_AGENT).is_some_and(|agent| agent.as_bytes().starts_with(b"Mozilla/"));
+    if is_browser && way.authority.is_some_and(is_disguised_loopback) { Err(Refusal::Page) } else { Ok(()) }
+}
+
+/// Whether an address leads to loopback although browsers don't take it for that. They send no `Sec-Fetch-Site` to such an address, so a
+/// page's `GET` would look like the user's own.
+fn is_disguised_loopback(authority: &str) -> bool {
+    let address = split_authority(authority).0.trim_matches(['[', ']']).parse::<IpAddr>();
+    address.is_ok_and(|address| {
+        let meant = address.to_canonical();
+        meant.is_unspecified() || (meant.is_loopback() && !address.is_loopback())
+    })
 }
 
 /// Lets no page of others ask the services of a gRPC port. Which name is asked for counts only where a browser does: controllers,

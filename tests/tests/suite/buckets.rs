@@ -75,7 +75,7 @@ async fn what_isn_t_as_announced_changes_nothing() -> Result<()> {
     s3_control_changes_the_tags_of_a_bucket(&cluster.controllers[0]).await?;
     checksums_of_multipart_uploads_are_verified(&cluster.controllers[0]).await?;
     other_pages_may_link_to_presigned_urls(&cluster.controllers[0]).await?;
-    cors_rules_open_only_their_own_objects(&cluster.controllers[0]).await?;
+    cors_rules_admit_only_to_their_own_objects(&cluster.controllers[0]).await?;
     other_sites_embed_only_what_was_opened_to_them(&cluster.controllers[0]).await?;
     cluster.finish().await
 }
@@ -154,7 +154,8 @@ async fn other_sites_embed_only_what_was_opened_to_them(member: &Member) -> Resu
         ("GET /media/open?acl", &[local], 403),
         ("GET /media/open/../own", &[], 403),
         ("DELETE /media/open", &[local], 403),
-        ("GET /media/own", &[allowed], 200),
+        ("GET /media/own", &[allowed], 403),
+        ("GET /media/own?SIGNED", &[allowed], 403),
         ("GET /media/own", &[local], 403),
         ("GET /media/own", &[stranger], 403),
         ("GET /media/own", &["Origin: http://app.example"], 403),
@@ -178,10 +179,10 @@ async fn other_sites_embed_only_what_was_opened_to_them(member: &Member) -> Resu
     Ok(())
 }
 
-async fn cors_rules_open_only_their_own_objects(member: &Member) -> Result<()> {
-    let rule = "<AllowedOrigin>http://*.test</AllowedOrigin><AllowedMethod>PUT</AllowedMethod><AllowedMethod>POST</AllowedMethod>";
+async fn cors_rules_admit_only_to_their_own_objects(member: &Member) -> Result<()> {
+    let rule = "<AllowedOrigin>http://*.localhost</AllowedOrigin><AllowedMethod>PUT</AllowedMethod><AllowedMethod>POST</AllowedMethod>";
     expect(member, ("PUT /shop?cors", &[], &format!("<a><CORSRule>{rule}</CORSRule></a>")), 200, "").await?;
-    let page = "Origin: http://app.test";
+    let page = "Origin: http://app.localhost";
     let stranger = "Origin: http://app.example";
     let asks_for_put = "Access-Control-Request-Method: PUT";
     let form = "Content-Type: multipart/form-data; boundary=a";
@@ -192,18 +193,19 @@ async fn cors_rules_open_only_their_own_objects(member: &Member) -> Result<()> {
         ("OPTIONS /shop/k", &[page, asks_for_put, "Access-Control-Request-Headers: x-other"], 403, false),
         ("OPTIONS /shop/k", &[stranger, asks_for_put], 403, false),
         ("PUT /shop/k", &[page, SIGNED], 200, true),
-        ("POST /shop", &[page, form], 204, true),
+        ("POST /shop", &[page, form], 403, true),
         ("POST /shop", &[stranger, form], 403, false),
-        ("GET /shop/k", &[page], 200, false),
+        ("GET /shop/k", &[page, SIGNED], 200, false),
+        ("GET /shop/k", &[page], 403, false),
         ("DELETE /shop/k", &[page, SIGNED, asks_for_put], 403, false),
         ("PUT /shop?cors", &[page, SIGNED], 403, false),
         ("PUT /shop/k", &[page, SIGNED, "X-Amz-Copy-Source: other/k"], 403, false),
         ("PUT /shop/k", &[page, SIGNED, "Host: example.org"], 403, false),
         ("POST /", &[page, ecs, "Host: shop.localhost"], 403, false),
-        ("GET /metrics", &[page, "Host: shop.localhost"], 404, false),
+        ("GET /metrics", &[page, "Host: shop.localhost"], 403, false),
     ] {
         let answer = ask(member, first, headers, body.as_bytes()).await?;
-        let is_allowed = answer.header("access-control-allow-origin") == Some("http://app.test");
+        let is_allowed = answer.header("access-control-allow-origin") == Some("http://app.localhost");
         ensure!(answer.status == status && is_allowed == is_readable, "{first} {headers:?}: {}", answer.head);
     }
     Ok(())

@@ -16,7 +16,7 @@ pub use super::notifications::{Requester, validate_destinations};
 pub use super::object_restrictions::TRANSFER;
 use super::object_restrictions::invalid_storage_class;
 pub use super::objects::precondition_failed;
-pub use super::public::{OutsideRead, Outsider, is_public_object};
+pub use super::public::{OutsideRead, Outsider, is_public_object, is_public_request};
 use super::setting_rules::{MALFORMED, acceleration, blocks, bucket_in, exists, has, stored};
 pub use super::setting_rules::{invalid_argument, malformed};
 pub use super::uploads::invalid_part;

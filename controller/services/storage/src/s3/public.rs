@@ -2,6 +2,7 @@
 //! nothing.
 
 use drydock_kit::Query;
+use drydock_kit::authorization::Permission;
 use drydock_kit::resources::text;
 use drydock_kit::table::rows::items;
 use drydock_kit::table::{Members, Records};
@@ -10,7 +11,7 @@ use serde_json::Value;
 
 use super::buckets::arn_of;
 use super::setting_rules::{blocks, bucket_in, stored};
-use super::settings::{GROUPS, POLICY};
+use super::settings::{ACL, GROUPS, POLICY};
 use super::{TABLE, objects};
 
 /// Who reads a bucket without credentials of the account.
@@ -45,6 +46,28 @@ pub struct OutsideRead<'a> {
 #[must_use]
 pub fn is_public_object(query: &Query<'_>, request: &Value, referer: Option<&str>) -> bool {
     OutsideRead { reader: Outsider::Anybody, referer, user_agent: None }.may_get(query, request)
+}
+
+/// Like [`is_public_object`], for the other requests about a bucket's objects, which need this permission.
+#[must_use]
+pub fn is_public_request(query: &Query<'_>, request: &Value, permission: &Permission, referer: Option<&str>) -> bool {
+    let action = permission.action_in_policies();
+    let needed_grant = match action {
+        "s3:ListBucket" | "s3:ListBucketVersions" | "s3:ListBucketMultipartUploads" => Some("READ"),
+        "s3:PutObject" | "s3:DeleteObject" => Some("WRITE"),
+        _ => None,
+    };
+    let by_acl = || {
+        let (acl, everybody) = (stored(query, &text(&request["Bucket"]), &ACL), format!("{GROUPS}/global/AllUsers"));
+        let grants = acl["AccessControlPolicy"]["Grants"].as_array().into_iter().flatten();
+        let mut public = grants.filter(|grant| grant["Grantee"]["URI"] == everybody).map(|grant| &grant["Permission"]);
+        needed_grant.is_some_and(|needed| public.any(|granted| *granted == needed || *granted == "FULL_CONTROL"))
+    };
+    let anybody = OutsideRead { reader: Outsider::Anybody, referer, user_agent: None };
+    permission.resources.iter().all(|arn| {
+        let path = arn.find('/').map_or("", |at| &arn[at..]);
+        anybody.is_allowed(query, request, action, path, by_acl)
+    })
 }
 
 impl OutsideRead<'_> {

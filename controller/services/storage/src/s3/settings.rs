@@ -54,7 +54,7 @@ const fn inner(member: &'static str, unset: Result<&'static str, &'static str>) 
 }
 
 pub(super) const ACCELERATE: Setting = inner("AccelerateConfiguration", Ok("{}"));
-const ACL: Setting = inner("AccessControlPolicy", Ok("{}"));
+pub(super) const ACL: Setting = inner("AccessControlPolicy", Ok("{}"));
 pub(super) const ANALYTICS: Setting = whole("AnalyticsConfiguration", Err("NoSuchConfiguration"));
 pub(super) const CORS: Setting = inner("CORSConfiguration", Err("NoSuchCORSConfiguration"));
 pub(super) const ENCRYPTION: Setting = whole(

@@ -1,8 +1,8 @@
-//! Web pages of other origins. The port refuses all their requests, except those for objects that a bucket's CORS rules allow, or that
-//! the page may [embed](super::embedding).
+//! Web pages of other origins. The port refuses all their requests, except reads of objects, and the requests about objects that a
+//! bucket's CORS rules allow. These still need [a permission](super::pages).
 //!
 //! S3 itself carries out any request, and leaves CORS to the browser. That isn't enough here: an open cluster can't verify signatures,
-//! so any page could forge one and post a form.
+//! so any page on this machine could forge one and post a form.
 
 use axum::body::Body;
 use axum::http::request::Parts;
@@ -17,7 +17,7 @@ use super::super::destination::Destination;
 use super::super::failure::Failure;
 use super::super::streams::header;
 use super::super::{Port, services};
-use super::{S3, control, embedding, refused, route};
+use super::{S3, control, refused, route};
 
 /// The operations that rules can allow. Settings are missing because they would widen the rules, and copies because they read other
 /// buckets.
@@ -50,7 +50,7 @@ const REQUESTED_METHOD: &str = "access-control-request-method";
 #[derive(Clone, Copy)]
 pub(in super::super) struct FromPage;
 
-pub(super) fn rules(port: &Port, bucket: &str) -> Vec<CorsRule> {
+fn rules(port: &Port, bucket: &str) -> Vec<CorsRule> {
     CorsRule::of_bucket(&Query::new(&port.core.view.now().state, &port.core.scope), bucket)
 }
 
@@ -78,9 +78,8 @@ pub(in super::super) async fn admit_page(port: &Port, head: &Parts, refusal: Ref
     if head.method == Method::OPTIONS && origin.is_some() {
         return Ok(());
     }
-    let found =
-        services::signed(S3).and_then(|service| Some((service, route::operation(service.model(), head, &path)?)));
-    let Some((service, operation)) = found.filter(|(_, operation)| FOR_PAGES.contains(operation)) else {
+    let found = services::signed(S3).and_then(|service| route::operation(service.model(), head, &path));
+    let Some(operation) = found.filter(|operation| FOR_PAGES.contains(operation)) else {
         return Err(refusal);
     };
     port.core.catch_up().await;
@@ -92,19 +91,11 @@ pub(in super::super) async fn admit_page(port: &Port, head: &Parts, refusal: Ref
         port.gate.wants_signatures(&port.core)
             || rules(port, bucket).iter().any(|rule| rule.allows(origin, head.method.as_str(), &[]))
     };
-    if origin.is_some_and(is_allowed) {
-        return Ok(());
-    }
-    if !matches!(operation, "GetObject" | "HeadObject") {
-        return Err(refusal);
-    }
-    // A browser hides the response to a read with an `Origin` unless a rule matches, and S3 relies on that. But if the browser names
-    // another site, a private object isn't even sent, so that it reaches neither the page's cache nor its timers.
-    let is_hidden = origin.is_some() && !matches!(way.site, Some("cross-site" | "same-site"));
-    if is_hidden || embedding::is_allowed(port, (service, operation), head, &path) {
+    // A page needs no rule to embed an object, and the browser hides the response from its scripts.
+    if matches!(operation, "GetObject" | "HeadObject") || origin.is_some_and(is_allowed) {
         Ok(())
     } else {
-        Err(Refusal::Object)
+        Err(refusal)
     }
 }
 

@@ -22,6 +22,7 @@ use super::super::passage::Upload;
 use super::super::services::Service;
 use super::super::streams::header;
 use super::form_data::{Fields, FormData};
+use super::pages::{self, Signature};
 use super::payload::Payload;
 use super::presigned::{Claim, ESCAPED, TOKEN};
 use super::{Call, fields, form_policy, objects, refused, route};
@@ -58,6 +59,11 @@ pub(super) async fn upload(
     let members =
         super::read(port, service.model(), OPERATION, &Sent { path: &object_path, ..Sent::default() }, &headers)?;
     let mut call = Call::authorized(port, (service, OPERATION), head, caller, members)?;
+    // `admit` has refused a policy without a signature.
+    pages::check(&call, || match fields.contains_key("policy") {
+        true => Signature::with_token(port, fields.get(TOKEN).map(String::as_str)),
+        false => Signature::in_head(port, head, path),
+    })?;
     objects::keep(&mut call, payload_of(&fields)?, file(form, sizes)).await?;
     let stored = call.finish().await?;
     let mut answer = call.written(&stored)?;

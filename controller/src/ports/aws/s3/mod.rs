@@ -6,7 +6,6 @@ mod checksum;
 mod control;
 mod copies;
 mod cors;
-mod embedding;
 mod fields;
 mod form_data;
 mod form_policy;
@@ -14,6 +13,7 @@ mod forms;
 mod metadata;
 mod multipart;
 mod objects;
+mod pages;
 mod payload;
 mod presigned;
 mod route;
@@ -284,6 +284,7 @@ async fn carry_out(
     };
     let members = members(port, service.model(), operation, head, path, &body)?;
     let mut call = Call::authorized(port, (service, operation), head, caller, members)?;
+    pages::check(&call, || pages::Signature::in_head(port, head, path))?;
     match (operation, upload) {
         (_, Some(upload)) => objects::take(&mut call, upload).await?,
         ("GetObject" | "HeadObject", _) => return objects::give(&call).await,

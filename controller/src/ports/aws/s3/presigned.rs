@@ -9,12 +9,10 @@ use std::time::SystemTime;
 use axum::http::request::Parts;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use drydock_access::agents;
 use drydock_controller_hooks::host::caller::Caller;
 use drydock_controller_hooks::storage::buckets::PRESIGNED_URL;
 use drydock_kit::Origin::Aws;
 use drydock_kit::{AwsError, Millis, hex, refused, timestamp};
-use drydock_tls::TASK_TOKEN_PREFIX;
 use hmac::{Hmac, KeyInit as _, Mac as _};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, percent_encode, utf8_percent_encode};
 use sha1::Sha1;
@@ -124,16 +122,6 @@ fn has_disguised_name(query: &str) -> bool {
     bytes.any(|byte| byte.is_ascii_alphanumeric() || byte == b'-')
 }
 
-/// What a presigned URL says about its maker.
-pub(super) enum Standing {
-    /// Its signature will be verified, or it has the token of a task, whose id a stranger can't guess.
-    Unforgeable,
-    /// Anybody could have made it up.
-    Unverifiable,
-    /// It is malformed, or has expired.
-    Flawed,
-}
-
 /// A request whose query has a signature.
 pub(super) struct Url<'a> {
     head: &'a Parts,
@@ -153,7 +141,7 @@ impl<'a> Url<'a> {
         is_signed.then_some(url)
     }
 
-    fn get(&self, name: &str) -> Option<&str> {
+    pub(super) fn get(&self, name: &str) -> Option<&str> {
         self.parameters.iter().find(|(given, _)| given.eq_ignore_ascii_case(name)).map(|(_, value)| value.as_str())
     }
 
@@ -164,13 +152,9 @@ impl<'a> Url<'a> {
         if is_version_4 { self.version_4(now) } else { self.version_2(path, now) }
     }
 
-    pub(super) fn standing(&self, port: &Port, path: &str) -> Standing {
-        let core = &port.core;
-        let Ok((claim, None)) = self.read(port, path) else { return Standing::Flawed };
-        let task_arn = self.get(TOKEN).and_then(|token| token.strip_prefix(TASK_TOKEN_PREFIX));
-        let is_of_task = task_arn.is_some_and(|arn| agents::task_of(&core.view.now().state, arn).is_some());
-        let is_verified = port.gate.wants_signatures(core) || core.user_key(&claim.key_id).is_some();
-        if is_verified || is_of_task { Standing::Unforgeable } else { Standing::Unverifiable }
+    /// Whether it is malformed, or has expired.
+    pub(super) fn is_flawed(&self, port: &Port, path: &str) -> bool {
+        !matches!(self.read(port, path), Ok((_, None)))
     }
 
     /// The signer. Releases accepted any URL on an open port, so a flaw there is refused only under the setting `like_aws`.

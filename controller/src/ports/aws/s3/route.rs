@@ -156,7 +156,7 @@ pub(in super::super) fn is_form(method: &Method, headers: &HeaderMap) -> bool {
 
 /// Whether a browser reads a presigned URL because a page links to it, or because a page of the same site embeds it. A request whose
 /// answer a script could read has an `Origin`. An open port can't verify signatures, so other sites need
-/// [a better reason](super::embedding) to embed an object.
+/// [a better reason](super::pages) to embed an object.
 pub(in super::super) fn is_link(request: &Request) -> bool {
     let (uri, headers) = (request.uri(), request.headers());
     let is_presigned = |name: &&str| parameter(uri.query().unwrap_or_default(), name).is_some();
