@@ -66,7 +66,13 @@ impl Connection {
     pub async fn dial(address: &str) -> Result<Self> {
         let stream = TcpStream::connect(address).await?;
         stream.set_nodelay(true)?;
-        Ok(Self { stream, buffer: Vec::new() })
+        Ok(Self::on(stream))
+    }
+
+    /// Uses a socket that is already connected.
+    #[must_use]
+    pub fn on(stream: TcpStream) -> Self {
+        Self { stream, buffer: Vec::new() }
     }
 
     /// Sends bytes without reading a response.

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use drydock_model::error::Origin;
-use drydock_tls::plain_http;
+use drydock_tls::{local_users, plain_http};
 use http::header::{CONNECTION, CONTENT_LENGTH, TRANSFER_ENCODING};
 use http::{HeaderMap, Method, Request, Response, StatusCode};
 use http_body_util::{BodyExt as _, Full};
@@ -66,14 +66,22 @@ impl Relay {
 
     async fn serve(self: Arc<Self>, listener: TcpListener) {
         while let Ok((stream, _)) = listener.accept().await {
-            let relay = self.clone();
-            let service = service_fn(move |request| relay.clone().pass(request));
+            // The cluster takes the relay's requests for its owner's.
+            let (relay, stranger) = (self.clone(), local_users::check(&stream).err().map(|why| why.to_string()));
+            let service = service_fn(move |request| relay.clone().pass(request, stranger.clone()));
             // The provider reports a broken connection itself.
             tokio::spawn(http1::Builder::new().serve_connection(TokioIo::new(stream), service));
         }
     }
 
-    async fn pass(self: Arc<Self>, request: Request<Incoming>) -> io::Result<Response<Full<Bytes>>> {
+    async fn pass(
+        self: Arc<Self>,
+        request: Request<Incoming>,
+        stranger: Option<String>,
+    ) -> io::Result<Response<Full<Bytes>>> {
+        if let Some(why) = stranger {
+            return Response::builder().status(StatusCode::FORBIDDEN).body(why.into()).map_err(io::Error::other);
+        }
         let (mut head, body) = request.into_parts();
         let body = body.collect().await.map_err(io::Error::other)?.to_bytes();
         head.headers.remove(TRANSFER_ENCODING);

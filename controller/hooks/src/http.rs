@@ -99,7 +99,13 @@ pub(crate) async fn send(
     } else {
         host
     };
-    let connect = TcpStream::connect((destination, uri.port_u16().unwrap_or(if is_tls { 443 } else { 80 })));
+    let place = (destination, uri.port_u16().unwrap_or(if is_tls { 443 } else { 80 }));
+    let connect = async {
+        match purpose {
+            Purpose::Traces => TcpStream::connect(place).await,
+            Purpose::Delivery(_) | Purpose::PublicKeys => drydock_tls::relayed::connect(place).await,
+        }
+    };
     let unreachable = |error: std::io::Error| format!("can't be reached: {error}");
     let connected = tokio::time::timeout(CONNECT_WAIT_MAX, connect).await;
     let stream = connected.map_err(|_| "can't be reached: no connection within 10 seconds")?.map_err(unreachable)?;

@@ -8,7 +8,7 @@
 pub mod apigateway;
 mod cloudformation;
 pub mod cloudwatch;
-mod codedeploy;
+pub mod codedeploy;
 mod codepipeline;
 mod databases;
 pub mod dynamodb;

@@ -4,6 +4,7 @@ use drydock_access::roles::{self, is_among};
 use drydock_access::{agents, denied};
 use drydock_check::Account;
 use drydock_check::permissions::claimed_denial;
+use drydock_controller_hooks::codedeploy::deployed_definition;
 use drydock_controller_hooks::host::caller::{Caller, Rights};
 use drydock_kit::Query;
 use drydock_kit::authorization::Permission;
@@ -11,7 +12,7 @@ use drydock_model::error::AwsError;
 use drydock_proto::control::Origin;
 use drydock_requests::Request;
 
-use super::{automation, task_roles};
+use super::{automation, host_access, task_roles};
 use crate::core::Core;
 use crate::limits::AUDIT_TEXT_CHARS_MAX;
 
@@ -115,7 +116,15 @@ impl Core {
         if !parts.is_empty() {
             return parts.iter().try_for_each(|permission| self.authorize(&mut caller.clone(), permission));
         }
-        self.authorize(caller, &Permission::of(state, &caller.scope, package, operation, &fields))?;
+        let permission = Permission::of(state, &caller.scope, package, operation, &fields);
+        self.authorize(caller, &permission)?;
+        if request.is_write()
+            && host_access::is_barred(state, caller)
+            && let Some(objection) =
+                host_access::objection_to_write(&Query::new(state, &caller.scope), &action, &fields)
+        {
+            return Err(self.object(caller, &permission, &objection));
+        }
         // A user's role has no policies, and includes the passing of any role in the operations that it allows.
         if request.is_write() && caller.has_policies() {
             for permission in Permission::dependent(state, &caller.scope, package, operation, &fields) {
@@ -128,6 +137,17 @@ impl Core {
         Ok(())
     }
 
+    /// Checks the part of a write that only the leader knows, because the request may name a file in S3.
+    pub(crate) fn authorize_prepared(&self, caller: &Caller, request: &Request) -> Result<(), AwsError> {
+        let Some(definition) = deployed_definition(request) else { return Ok(()) };
+        let state = &self.view.now().state;
+        let objection = host_access::objection_to_deployment(&Query::new(state, &caller.scope), &definition);
+        match objection.filter(|_| host_access::is_barred(state, caller)) {
+            Some(why) => Err(self.object(caller, &Permission::on("codedeploy:CreateDeployment", &definition), &why)),
+            None => Ok(()),
+        }
+    }
+
     /// Checks a permission, and notes it in the caller for the writes that follow.
     ///
     /// # Errors
@@ -135,6 +155,9 @@ impl Core {
     pub(crate) fn authorize(&self, caller: &mut Caller, permission: &Permission) -> Result<(), AwsError> {
         let objection = match &caller.rights {
             Rights::All => None,
+            _ if permission.action.starts_with("drydock:") && caller.acts_for_task() => {
+                Some(Objection::because("no task may control the cluster itself"))
+            }
             Rights::User(user) => roles::objection(user, permission).as_deref().map(Objection::because),
             Rights::Task(task) => task_roles::objection(self, *task, permission),
             Rights::Automation(actor) => automation::objection(self, actor, permission),
@@ -145,8 +168,11 @@ impl Core {
                 None if !self.is_closed() => None,
                 _ => Some(Objection::because("no task on this agent's instance needs it")),
             },
-            Rights::Edge | Rights::Nothing(_) => Some(Objection::because("the caller isn't a user")),
+            Rights::Edge => Some(Objection::because("the caller isn't a user")),
+            Rights::Nothing(why) => Some(Objection::because(why)),
         };
+        let objection =
+            objection.or_else(|| host_access::objection_to_command(&self.view.now().state, caller, permission));
         if let Some(objection) = objection {
             return Err(self.object(caller, permission, &objection));
         }

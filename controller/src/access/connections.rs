@@ -8,6 +8,7 @@ use std::task::{Context, Poll, ready};
 
 use drydock_access::{MemberRow, users};
 use drydock_controller_hooks::host::caller::Caller;
+use drydock_tls::local_users::{self, Stranger};
 use drydock_tls::{Name, PROCESS, Role, Stream};
 use futures_util::future::{BoxFuture, Fuse, FusedFuture as _};
 use futures_util::{FutureExt as _, StreamExt as _};
@@ -24,6 +25,8 @@ use crate::limits::{ACCESS_CHECK_EVERY, GATHERED_WRITES_MIN};
 pub(crate) struct Remote {
     pub(super) tcp: TcpConnectInfo,
     pub(super) is_encrypted: bool,
+    /// Why an open cluster doesn't serve this user of the machine.
+    pub(super) stranger: Option<Stranger>,
     /// The name in its verified certificate.
     pub(crate) member: Option<Name>,
     /// The access keys whose requests were admitted. An empty id stands for a request without credentials.
@@ -101,18 +104,22 @@ impl Connection {
     }
 }
 
-/// Performs the handshakes of all sockets side by side. The limit on open files bounds their number.
+/// Performs the handshakes of all sockets side by side. The limit on open files bounds their number. `is_local` says that the port
+/// is only for this machine.
 pub(crate) fn accept(
     core: Arc<Core>,
+    is_local: bool,
     sockets: impl futures_util::Stream<Item = io::Result<TcpStream>>,
 ) -> impl futures_util::Stream<Item = io::Result<Connection>> {
     sockets
-        .map(move |socket| open(Arc::clone(&core), socket))
+        .map(move |socket| open(Arc::clone(&core), is_local, socket))
         .buffer_unordered(usize::MAX)
         .filter_map(std::future::ready)
 }
 
-async fn open(core: Arc<Core>, socket: io::Result<TcpStream>) -> Option<io::Result<Connection>> {
+async fn open(core: Arc<Core>, is_local: bool, socket: io::Result<TcpStream>) -> Option<io::Result<Connection>> {
+    let unauthenticated = socket.as_ref().ok().filter(|_| is_local && !core.is_closed());
+    let stranger = unauthenticated.and_then(|socket| local_users::check(socket).err());
     let stream = match socket {
         Ok(socket) => {
             PROCESS.accept(socket).await.inspect_err(|error| tracing::debug!(%error, "a TLS handshake failed")).ok()?
@@ -123,6 +130,7 @@ async fn open(core: Arc<Core>, socket: io::Result<TcpStream>) -> Option<io::Resu
     let remote = Arc::new(Remote {
         tcp,
         is_encrypted,
+        stranger,
         member: stream.peer(),
         keys: Mutex::default(),
         login: Mutex::default(),

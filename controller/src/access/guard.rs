@@ -90,6 +90,9 @@ where
         let Some(remote) = head.extensions.get::<Arc<Remote>>().cloned() else {
             return Either::Right(Box::pin(ready(Ok(Status::internal("the connection is unknown").into_http()))));
         };
+        if let Some(stranger) = remote.stranger.as_ref().filter(|_| !self.core.is_closed()) {
+            return Either::Right(Box::pin(ready(Ok(Status::permission_denied(stranger.to_string()).into_http()))));
+        }
         let Some(caller) = self.caller_without_waiting(&remote, &head) else {
             return Either::Right(Box::pin(self.clone().call_after_waiting(remote, head, body)));
         };

@@ -8,6 +8,7 @@ mod calls;
 pub(crate) mod connections;
 pub(crate) mod grant;
 pub(crate) mod guard;
+mod host_access;
 pub(crate) mod key_watch;
 mod lease;
 mod login;

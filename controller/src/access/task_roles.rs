@@ -2,12 +2,14 @@
 
 use std::sync::Arc;
 
+use drydock_access::roles::is_among;
 use drydock_access::{Change, Denial, Trust, agents, denials, members};
 use drydock_check::Account;
 use drydock_check::permissions::{Attempt, first_lack};
 use drydock_controller_hooks::host::caller::{Caller, Rights};
 use drydock_kit::Query;
 use drydock_kit::authorization::Permission;
+use drydock_model::account_settings;
 use drydock_model::arn::{Scope, short_name};
 use drydock_policy::Context;
 use drydock_proto::control::MissingPermission;
@@ -23,14 +25,47 @@ use crate::limits::{AUDIT_TEXT_CHARS_MAX, DENIAL_KEYS_BYTES_MAX, MISSING_PERMISS
 const DENIAL_RENEWAL_MS: u64 = 3_600_000;
 /// IAM's limit on an ARN. A request for a longer resource isn't remembered.
 const OBSERVED_RESOURCE_BYTES_MAX: usize = 2_048;
+/// All that a task without a role may do, in every mode: use applications' data, and report on itself. On AWS it could do nothing, but
+/// local projects rely on made-up keys.
+const WITHOUT_ROLE: &str = "cloudwatch:Get* cloudwatch:ListMetrics cloudwatch:PutMetricData dynamodb:* ecs:DescribeClusters \
+    ecs:DescribeServices ecs:ListClusters ecs:ListServices events:PutEvents \
+    firehose:PutRecord* kinesis:* kms:Decrypt kms:DescribeKey kms:Encrypt kms:GenerateDataKey* kms:GenerateMac kms:GenerateRandom \
+    kms:GetPublicKey kms:Sign kms:Verify* lambda:InvokeFunction logs:CreateLogGroup logs:CreateLogStream logs:DescribeLogGroups \
+    logs:DescribeLogStreams logs:PutLogEvents logs:PutRetentionPolicy s3:* servicediscovery:Discover* ses:CreateEmailIdentity \
+    ses:GetAccount ses:GetSendQuota ses:Send* ses:Verify* sns:* sqs:* sts:* xray:GetSampling* xray:PutTelemetryRecords \
+    xray:PutTraceSegments";
 
-/// The caller for a task's credentials. `None` if there is no such task, or if roles have no effect.
+fn needs_role(role: &str, action: &str) -> bool {
+    role.is_empty() && !is_among(action, WITHOUT_ROLE)
+}
+
+/// The caller for a task's credentials. `None` if there is no such task.
 pub(crate) fn caller(core: &Core, scope: Scope, task_arn: &str) -> Option<Caller> {
     let state = &core.view.now().state;
-    let task = agents::task_of(state, task_arn)
-        .filter(|_| core.is_closed() || Trust::of(state).task_role_mode(state) != "off")?;
+    let task = agents::task_of(state, task_arn)?;
     let role = Some(short_name(denials::task_role(state, task))).filter(|role| !role.is_empty()).unwrap_or("none");
     Some(Caller { rights: Rights::Task(task.key), ..Caller::of_role(scope, role, &format!("{:032x}", task.key.id)) })
+}
+
+/// The caller on a connection that an agent relays for a task. `claim` is what the request's unverified key says.
+///
+/// A task with a role may have assumed another role, or have an IAM user's key, and then has those policies. It keeps its id as the name
+/// of its session. Only STS, which grants nothing, sees the claim itself.
+pub(crate) fn relayed_caller(core: &Core, task_arn: &str, claim: Caller, service: &str) -> Caller {
+    let state = &core.view.now().state;
+    let Some((row, task)) = agents::task_of(state, task_arn).zip(caller(core, claim.scope.clone(), task_arn)) else {
+        let rights = Rights::Nothing("the task no longer exists");
+        return Caller { rights, ..Caller::named(claim.scope, task_arn.to_owned()) };
+    };
+    if service == "sts" && claim.principal != account_settings::root(&claim.scope) {
+        return claim;
+    }
+    if !matches!(claim.rights, Rights::Claimed(_)) || denials::task_role(state, row).is_empty() {
+        return task;
+    }
+    let role = claim.principal.rsplit_once('/').map(|(role, _)| role).filter(|role| role.contains(":assumed-role/"));
+    let principal = role.map_or(task.principal, |role| format!("{role}/{:032x}", row.key.id));
+    Caller { principal, ..claim }
 }
 
 /// The secret access key of a task, until the task stops or its instance is deregistered.
@@ -53,7 +88,10 @@ pub(super) fn objection(core: &Core, task: TaskKey, permission: &Permission) -> 
         keys.complete(prefix);
     }
     observe(core, state.region_of(task.key.cluster), &task.definition.family, permission, &keys);
-    objection_to_role(core, role, denials::subject(state, &task.definition, role), permission, &keys)
+    objection_to_role(core, role, denials::subject(state, &task.definition, role), permission, &keys).or_else(|| {
+        needs_role(role, permission.action_in_policies())
+            .then(|| Objection::because("the task has no role; give its task definition a taskRoleArn"))
+    })
 }
 
 /// Remembers a task's request for rehearsals, and tells the other controllers.
@@ -127,12 +165,13 @@ pub(super) fn still_missing(state: &State, scope: &Scope, role: &str, recorded: 
     let is_off = Trust::of(state).task_role_mode(state) == "off";
     let still_missing = recorded.into_iter().filter_map(|denial| {
         let lack = Attempt::recorded(&denial, &Context::from_record(&denial.context)).lack(&account, role)?;
-        (lack.is_refused || !is_off).then(|| MissingPermission {
+        let enforced = lack.is_refused || needs_role(role, &denial.action);
+        (enforced || !is_off).then(|| MissingPermission {
             action: denial.action,
             resource: denial.resource,
             role_arn: role.to_owned(),
             reason: lack.reason,
-            enforced: lack.is_refused,
+            enforced,
         })
     });
     still_missing.take(MISSING_PERMISSIONS_SHOWN_MAX).collect()

@@ -17,6 +17,7 @@ use drydock_proto::raft::blobs_server::BlobsServer;
 use drydock_proto::raft::peer_server::PeerServer;
 use drydock_proto::resolver::directory_server::DirectoryServer;
 use drydock_services::ALL;
+use drydock_tls::local_users;
 use futures_util::TryStreamExt as _;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
@@ -120,13 +121,13 @@ async fn serve_api(core: Arc<Core>, listener: TcpListener, stop: CancellationTok
     let store = StoreServer::new(StoreApi { core: Arc::clone(&core), granted: Default::default() });
     let functions = FunctionsServer::new(FunctionsApi { core: Arc::clone(&core), stop: stop.clone() })
         .max_decoding_message_size(MESSAGE_BYTES_MAX);
-    let watched = Arc::clone(&core);
+    let (watched, is_local) = (Arc::clone(&core), local_users::is_for_this_machine(&listener));
     let clients = incoming(listener).inspect_ok(move |stream| {
         if let Ok(client) = stream.peer_addr() {
             watched.standstill.connected(&watched.clock, client);
         }
     });
-    let clients = connections::accept(Arc::clone(&core), clients);
+    let clients = connections::accept(Arc::clone(&core), is_local, clients);
     let agents = AgentControlServer::new(AgentApi { core: Arc::clone(&core) })
         .max_decoding_message_size(API_MESSAGE_BYTES_MAX)
         .max_encoding_message_size(API_RESPONSE_BYTES_MAX);
@@ -148,7 +149,8 @@ async fn serve_api(core: Arc<Core>, listener: TcpListener, stop: CancellationTok
 
 /// Serves the peers until the service's `stop`.
 pub(crate) async fn serve_peers(service: PeerService, listener: TcpListener, core: Arc<Core>) {
-    let (stop, peers) = (service.stop.clone(), connections::accept(Arc::clone(&core), incoming(listener)));
+    let is_local = local_users::is_for_this_machine(&listener);
+    let (stop, peers) = (service.stop.clone(), connections::accept(Arc::clone(&core), is_local, incoming(listener)));
     let blobs = BlobsServer::new(BlobService(service.forwarded.clone()));
     let peer = PeerServer::new(service)
         .max_decoding_message_size(PEER_MESSAGE_BYTES_MAX)

@@ -135,6 +135,7 @@ impl Core {
 
     /// The command of a write that its service has prepared.
     pub(crate) async fn decide(&self, request: &Request, caller: &Caller, seed: u128) -> Result<Command, ApiError> {
+        self.authorize_prepared(caller, request)?;
         let decided = self.command(&self.view.now().state, request, caller, seed);
         match decided {
             // One that no longer leads doesn't know it at once: what its state lacks may be there.

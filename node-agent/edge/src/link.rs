@@ -110,7 +110,7 @@ pub(crate) async fn connect(live: &Live<Link>) -> Result<Stream, Failed> {
         match (&live.tunnel, Simulated::at(address)) {
             (Some(way), _) => Box::pin(tunnel::connect(way)).await,
             (None, Some(simulated)) => simulated.connect().await.map(Stream::Plain),
-            (None, None) => TcpStream::connect(address).await.map(Stream::Plain),
+            (None, None) => drydock_tls::relayed::connect(address).await.map(Stream::Plain),
         }
     };
     match tokio::time::timeout(CONNECT_MAX, opened).await {

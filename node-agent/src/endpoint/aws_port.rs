@@ -1,6 +1,9 @@
 //! The controllers' AWS port for tasks. It is on an address of the machine that tasks can't reach, so
 //! they find it at 169.254.170.2, and their connections are copied from there. Functions can also use TLS.
+//! The controller is told whose each connection is, because an open cluster takes any key.
 
+use std::io;
+use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
@@ -9,9 +12,10 @@ use drydock_engine::TaskSpec;
 use drydock_model::arn::short_name;
 use drydock_proto::agent::Welcome;
 use drydock_proto::ecs::NetworkMode;
-use drydock_tls::{PROCESS, Role, Stream, starts_with_tls};
+use drydock_tls::{PROCESS, Role, Stream, introduction, starts_with_tls};
 use tokio::net::TcpStream;
 
+use super::host_tasks;
 use super::namespace::{ADDRESS, AWS_PORT, METADATA_PORT};
 use crate::functions::Environments;
 use crate::kernel;
@@ -64,7 +68,13 @@ impl AwsPort {
         let url = self.url()?;
         match task.network_mode() {
             NetworkMode::None => None,
-            NetworkMode::Host => Some(url),
+            NetworkMode::Host => Some(match authority(&url).and_then(|text| text.parse::<SocketAddr>().ok()) {
+                Some(port) if port.ip().is_loopback() => {
+                    format!("http://{}:{}", host_tasks::address_of(task.task_arn()), port.port())
+                }
+                // The whole network reaches such a port, so the agent's word would add nothing.
+                _ => url,
+            }),
             _ => (has_helper || rustix::process::geteuid().is_root()).then(|| format!("http://{ADDRESS}:{AWS_PORT}")),
         }
     }
@@ -83,14 +93,30 @@ impl AwsPort {
             Some(server) if starts_with_tls(&socket).await => server.accept(socket).await.ok()?,
             _ => Stream::Plain(socket),
         };
-        self.relay(stream).await
+        self.relay(stream, task_arn).await
     }
 
     /// Copies bytes both ways until one side ends. What fails closes the connection, and AWS's clients try again.
-    async fn relay(&self, mut stream: Stream<TcpStream>) -> Option<()> {
+    async fn relay(&self, mut stream: Stream<TcpStream>, task_arn: &str) -> Option<()> {
         let url = self.url()?;
-        let connecting = PROCESS.dial(url.strip_prefix("http://")?.trim_end_matches('/'), Role::Controller);
+        let connecting = Box::pin(dial(authority(&url)?, task_arn));
         let mut controller = tokio::time::timeout(CONNECT_MAX, connecting).await.ok()?.ok()?;
         tokio::io::copy_bidirectional(&mut stream, &mut controller).await.ok().map(drop)
     }
+}
+
+fn authority(url: &str) -> Option<&str> {
+    Some(url.strip_prefix("http://")?.trim_end_matches('/'))
+}
+
+/// A closed cluster knows a task by its signature, and needs no introduction.
+async fn dial(address: &str, task_arn: &str) -> io::Result<Stream> {
+    if !PROCESS.is_required() {
+        let mut socket = TcpStream::connect(address).await?;
+        socket.set_nodelay(true)?;
+        if introduction::send(&mut socket, task_arn).await? {
+            return PROCESS.dial_on(socket, Role::Controller).await;
+        }
+    }
+    PROCESS.dial(address, Role::Controller).await
 }

@@ -11,6 +11,7 @@ mod answer;
 mod aws_port;
 pub(crate) mod credentials;
 mod drift;
+mod host_tasks;
 mod ids;
 pub(crate) mod marks;
 pub(crate) mod namespace;
@@ -81,6 +82,7 @@ struct Desk {
     owners: ids::Owners,
     drift: drift::Drift,
     aws_port: aws_port::AwsPort,
+    host_tasks: host_tasks::HostTasks,
 }
 
 /// A namespace that is served.
@@ -141,6 +143,7 @@ impl Endpoint {
             owners: ids::Owners::default(),
             drift: drift::Drift::default(),
             aws_port: aws_port::AwsPort::default(),
+            host_tasks: host_tasks::HostTasks::default(),
         });
         let host = host_listener(identity.endpoint_port).await;
         let host_port = host.as_ref().and_then(|listener| listener.local_addr().ok()).map(|address| address.port());
@@ -178,6 +181,7 @@ impl Endpoint {
         if let Some(labels) = seen.config.as_ref().and_then(|config| config.labels.as_ref()) {
             self.desk.owners.remember(&id, labels);
         }
+        host_tasks::follow(&self.desk, task_arn, seen);
         let Some(pid) = pid_of_owner(seen) else {
             self.close(&id);
             return;
@@ -240,6 +244,7 @@ impl Endpoint {
     pub(crate) fn forget(&self, runtime_id: &str) {
         self.close(runtime_id);
         self.desk.owners.forget(runtime_id);
+        self.desk.host_tasks.forget(runtime_id);
     }
 
     /// Its namespace is gone, or about to go.
@@ -249,6 +254,13 @@ impl Endpoint {
 
     fn locked(&self) -> std::sync::MutexGuard<'_, BTreeMap<String, Served>> {
         self.served.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Drop for Endpoint {
+    fn drop(&mut self) {
+        // Their listeners hold the desk that holds them.
+        self.desk.host_tasks.close();
     }
 }
 

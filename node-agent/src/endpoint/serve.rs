@@ -22,13 +22,13 @@ use super::aws_port::AwsPort;
 use super::{Desk, Reply, answer};
 
 /// Connections of one namespace; more wait until one ends.
-const CONNECTIONS_MAX: usize = 256;
+pub(super) const CONNECTIONS_MAX: usize = 256;
 /// The headers of a request must come within this.
 const HEAD_MAX: Duration = Duration::from_secs(10);
 /// Bytes of a request's body; a longer one isn't read.
 const BODY_BYTES_MAX: usize = 4 * 1_024;
 /// After a failed accept (out of files, say) the next is tried then.
-const ACCEPT_RETRY: Duration = Duration::from_millis(200);
+pub(super) const ACCEPT_RETRY: Duration = Duration::from_millis(200);
 /// ECS's own rate of requests: so many a second on average, so many at once (rule 2.5). More get 429.
 const RATE_A_SECOND: u32 = 40;
 const BURST: u32 = 60;
@@ -157,6 +157,7 @@ mod tests {
             owners: ids::Owners::default(),
             drift: drift::Drift::default(),
             aws_port: Default::default(),
+            host_tasks: Default::default(),
         })
     }
 

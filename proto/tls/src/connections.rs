@@ -101,14 +101,28 @@ impl Credentials {
     /// # Errors
     /// The server can't be reached, or isn't such a member.
     pub async fn dial(&self, address: impl tokio::net::ToSocketAddrs + Copy, role: Role) -> io::Result<Stream> {
-        let Some(config) = self.read().client.clone() else { return plain(address).await };
-        let (name, socket) = (role.as_str().try_into().map_err(Error::other)?, plain(address).await?);
-        match Box::pin(timeout(HANDSHAKE_MAX, TlsConnector::from(config).connect(name, socket))).await? {
-            Ok(stream) => Ok(Stream::Tls(Box::new(stream.into()))),
+        match self.secure(plain(address).await?, role).await? {
+            Ok(stream) => Ok(stream),
             // While a cluster is being closed, a peer may have no certificate until it has heard from this member.
             Err(_) if !self.is_required() && self.name().is_some_and(|own| own.role == role) => plain(address).await,
             Err(error) => Err(explained(error)),
         }
+    }
+
+    /// Like [`Self::dial`], on a socket that is already connected.
+    ///
+    /// # Errors
+    /// The server isn't such a member.
+    pub async fn dial_on(&self, socket: TcpStream, role: Role) -> io::Result<Stream> {
+        self.secure(Stream::Plain(socket), role).await?.map_err(explained)
+    }
+
+    /// The inner error is that of the handshake.
+    async fn secure(&self, socket: Stream, role: Role) -> io::Result<io::Result<Stream>> {
+        let Some(config) = self.read().client.clone() else { return Ok(Ok(socket)) };
+        let name = role.as_str().try_into().map_err(Error::other)?;
+        let handshake = Box::pin(timeout(HANDSHAKE_MAX, TlsConnector::from(config).connect(name, socket))).await?;
+        Ok(handshake.map(|stream| Stream::Tls(Box::new(stream.into()))))
     }
 
     /// The timeout is applied here, because tonic's own would hide that no request was sent.

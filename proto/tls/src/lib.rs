@@ -2,10 +2,10 @@
 //! certificate, and a server by the role in the server's certificate, so addresses can change freely.
 //!
 //! The HTTP servers and proxies of all members also share [`EarlyResponses`], [`Hearing`] and [`open_files`], and their simple
-//! clients share [`plain_http`].
+//! clients share [`plain_http`]. Where a cluster has no credentials, [`local_users`] and [`introduction`] say who is connecting.
 //!
 //! This crate touches sockets, the process's limit of open files, and one file in the member's data folder. It decides nothing
-//! about permissions.
+//! about the permissions of requests.
 
 pub mod authority;
 mod connections;
@@ -13,10 +13,15 @@ mod credentials;
 mod early_responses;
 mod enrolment;
 mod hearing;
+pub mod introduction;
+pub mod local_users;
 mod names;
 pub mod open_files;
 pub mod plain_http;
+pub mod relayed;
 mod secrets;
+#[cfg(target_os = "linux")]
+mod socket_owner;
 mod stream;
 mod verifier;
 

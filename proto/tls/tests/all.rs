@@ -1,6 +1,8 @@
 //! The plain HTTP client against scripted servers on loopback, and the limit of open files.
 #![allow(clippy::unwrap_used, reason = "tests")]
 
+mod callers;
+
 use std::io::ErrorKind;
 
 use drydock_tls::{open_files, plain_http};

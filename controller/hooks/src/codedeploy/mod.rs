@@ -9,6 +9,11 @@ use crate::host::caller::Caller;
 use crate::host::errors::ApiError;
 use crate::{Hooks, Host};
 
+/// The task definition in the AppSpec of a prepared CreateDeployment. `None` for other requests.
+pub fn deployed_definition(request: &Request) -> Option<String> {
+    drydock_codedeploy::task_definition_in(request.message()?)
+}
+
 pub(super) struct CodeDeploy;
 
 #[tonic::async_trait]

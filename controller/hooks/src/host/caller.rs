@@ -46,6 +46,12 @@ pub enum Rights {
     Nothing(&'static str),
 }
 
+/// As on AWS, the sessions of a task are named after its id. The log keeps only the name of whoever has set up automation.
+fn task_in_session(principal: &str) -> Option<&str> {
+    let (_, session) = principal.split_once(":assumed-role/")?.1.rsplit_once('/')?;
+    (session.len() == 32 && session.bytes().all(|digit| digit.is_ascii_hexdigit())).then_some(session)
+}
+
 impl Caller {
     /// A principal, or a part of the control plane.
     pub fn named(scope: Scope, principal: String) -> Self {
@@ -81,7 +87,9 @@ impl Caller {
     /// The caller of automation's calls: a session of its role that is named after it, or else its creator.
     pub fn acting_for(scope: Scope, actor: Actor) -> Self {
         let mut caller = if !actor.role.is_empty() {
-            let session = actor.source.rsplit([':', '/']).next().unwrap_or_default();
+            // The task's id is handed on, so that whatever this automation sets up is known to come from a task too.
+            let own_name = actor.source.rsplit([':', '/']).next().unwrap_or_default();
+            let session = task_in_session(&actor.creator).unwrap_or(own_name);
             Self::of_role(scope, short_name(&actor.role), session)
         } else if actor.creator.is_empty() {
             Self::root(scope)
@@ -122,6 +130,15 @@ impl Caller {
     /// Whether the policies of an IAM role or user limit it.
     pub fn has_policies(&self) -> bool {
         matches!(self.rights, Rights::Task(_) | Rights::Automation(_) | Rights::Claimed(_))
+    }
+
+    /// Whether it is a task, or automation that a task has set up, however indirectly.
+    pub fn acts_for_task(&self) -> bool {
+        match &self.rights {
+            Rights::Task(_) => true,
+            Rights::Automation(actor) => task_in_session(&actor.creator).is_some(),
+            _ => task_in_session(&self.principal).is_some(),
+        }
     }
 
     /// Whether it is a user, and not the root user.

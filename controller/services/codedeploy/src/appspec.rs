@@ -43,6 +43,12 @@ pub(crate) fn prepare(request: &CreateDeploymentInput) -> Result<CodeDeployCreat
     Ok(CodeDeployCreation { request: Some(request), replacement: Some(replacement), hooks })
 }
 
+/// The task definition that a request deploys. `None` if its AppSpec is invalid, so that it deploys nothing.
+#[must_use]
+pub fn task_definition_in(request: &CreateDeploymentInput) -> Option<String> {
+    prepare(request).ok()?.replacement?.task_definition
+}
+
 /// Points at the first unusual space of an unreadable AppSpec. Text that was copied from a web page often has one.
 fn with_invisible(error: AwsError, text: &str) -> AwsError {
     let is_unusual = |letter: &char| letter.is_whitespace() && !letter.is_ascii();

@@ -32,6 +32,7 @@ pub mod proto {
 }
 
 use applications::*;
+pub use appspec::task_definition_in;
 use batches::*;
 use configurations::*;
 use deployments::*;

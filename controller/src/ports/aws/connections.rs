@@ -14,7 +14,8 @@ use axum::extract::Request;
 use axum::http::request::Parts;
 use axum::middleware::{Next, from_fn};
 use axum::response::{IntoResponse as _, Response};
-use drydock_tls::{EarlyResponses, PROCESS, Stream, accept_https, starts_with_tls};
+use drydock_tls::local_users::Stranger;
+use drydock_tls::{EarlyResponses, PROCESS, Stream, accept_https, introduction, local_users, starts_with_tls};
 use futures_util::FutureExt as _;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
@@ -25,9 +26,10 @@ use tokio::task::{JoinError, JoinSet};
 use tokio_util::sync::CancellationToken;
 use tower::ServiceExt as _;
 
+use super::client::{CallingTask, Client};
 use super::failure::Failure;
 use super::held::PortCounters;
-use super::refusal;
+use super::refusal::{self, Reason};
 use super::stalling::Stalling;
 use crate::limits::{
     AWS_ACCEPT_RETRY, AWS_CONNECTIONS_MAX, AWS_HEAD_BYTES_MAX, AWS_HEAD_MAX, AWS_REFUSALS_MAX, AWS_REFUSED_MAX,
@@ -54,6 +56,8 @@ pub(super) struct Opening {
     pub(super) https: Option<Arc<ServerConfig>>,
     /// Present if gRPC and applications share the port.
     pub(super) shared: Option<super::Port>,
+    /// Present if the port is only for this machine.
+    pub(super) local: Option<super::Port>,
 }
 
 /// What is taken at most; tests take less.
@@ -112,7 +116,7 @@ pub(super) async fn serve(
                     served.spawn(connection((stream, client), opening.clone(), router.clone(), bounds, stop.clone()));
                 }
                 Ok((stream, _)) => {
-                    refused.spawn(refusal::tell(stream, bounds.refused));
+                    refused.spawn(refusal::tell(stream, Reason::TooMany, bounds.refused));
                 }
                 Err(error) => not_accepted(&error).await,
             },
@@ -141,18 +145,47 @@ fn look_at(ended: Result<(), JoinError>) {
     }
 }
 
+/// Finds out who is connecting. `None` if the connection has been refused, or has failed.
+async fn admit(
+    (mut stream, address): (TcpStream, SocketAddr),
+    opening: &Opening,
+    bounds: Bounds,
+) -> Option<(TcpStream, Client)> {
+    let is_open = opening.local.as_ref().is_some_and(|port| !port.gate.wants_signatures(&port.core));
+    let is_relayed = match is_open.then(|| local_users::check(&stream)) {
+        None | Some(Ok(())) => false,
+        // It may be for an application on this port.
+        Some(Err(Stranger::Relayed)) => true,
+        Some(Err(stranger)) => {
+            Box::pin(refusal::tell(stream, Reason::Stranger(stranger), bounds.refused)).await;
+            return None;
+        }
+    };
+    let Ok(task_arn) = tokio::time::timeout(bounds.head, introduction::receive(&mut stream)).await.ok()? else {
+        Box::pin(refusal::tell_malformed(stream, bounds.refused)).await;
+        return None;
+    };
+    Some((stream, Client { address, is_relayed, task: task_arn.map(|arn| CallingTask(arn.into())) }))
+}
+
 async fn connection(
-    (stream, client): (TcpStream, SocketAddr),
+    accepted: (TcpStream, SocketAddr),
     opening: Opening,
     router: Router,
     bounds: Bounds,
     stop: CancellationToken,
 ) {
     // An answer is written at once; what the system thinks of waiting for more changes nothing.
-    let _ = stream.set_nodelay(true);
+    let _ = accepted.0.set_nodelay(true);
+    let Some(Some((stream, client))) = stop.run_until_cancelled(admit(accepted, &opening, bounds)).await else {
+        return;
+    };
     let stream = match &opening.shared {
         Some(port) => {
-            match stop.run_until_cancelled(Box::pin(super::shared::protocols::divert(port, stream, &router))).await {
+            match stop
+                .run_until_cancelled(Box::pin(super::shared::protocols::divert(port, stream, &client, &router)))
+                .await
+            {
                 Some(Ok(Some(stream))) => stream,
                 _ => return,
             }
@@ -183,7 +216,7 @@ async fn connection(
     http.half_close(true);
     let service = service_fn(move |request| {
         let (mut request, unanswered) = EarlyResponses::begin(request);
-        request.extensions_mut().insert(client);
+        client.mark(request.extensions_mut());
         request.extensions_mut().insert(privacy);
         request.extensions_mut().insert(socket.clone());
         let handler = router.clone().oneshot(request.map(axum::body::Body::new));

@@ -16,6 +16,7 @@ use drydock_requests::Request;
 use drydock_state::State;
 use drydock_tls::TASK_TOKEN_PREFIX;
 
+use super::client::CallingTask;
 use super::failure::Failure;
 use super::keys::{Keys, KeysError};
 use super::scope;
@@ -87,14 +88,23 @@ impl Gate {
     ) -> Result<Caller, Failure> {
         let (Parts { method, uri, headers, .. }, client) = (head, head.extensions.get().copied());
         let request = Received { method: method.as_str(), uri, headers, payload };
-        let caller = core.authenticate(|| self.identify(core, &request, service)).await?.inspect_err(|_| {
-            let stranger = Caller::named(core.scope.clone(), "anonymous".to_owned()).at(client);
-            core.refuse(&stranger, &Permission::on(&format!("{service}:*"), "*"), "");
-        })?;
+        let caller = core
+            .authenticate(|| self.identify(core, &request, service, head.extensions.get()))
+            .await?
+            .inspect_err(|_| {
+                let stranger = Caller::named(core.scope.clone(), "anonymous".to_owned()).at(client);
+                core.refuse(&stranger, &Permission::on(&format!("{service}:*"), "*"), "");
+            })?;
         Ok(Caller { invocation: Invocation::of(headers), ..caller.within(scope::of(headers, &core.scope)?).at(client) })
     }
 
-    fn identify(&self, core: &Core, request: &Received<'_>, service: &str) -> Result<Caller, Refused> {
+    fn identify(
+        &self,
+        core: &Core,
+        request: &Received<'_>,
+        service: &str,
+        relayed: Option<&CallingTask>,
+    ) -> Result<Caller, Refused> {
         let (scope, now) = (core.scope.clone(), core.clock.wall_ms());
         let (id, token) =
             (scope::key_id(request.headers).unwrap_or_default(), header(request.headers, "x-amz-security-token"));
@@ -105,7 +115,11 @@ impl Gate {
         let task_arn = token.and_then(|token| token.strip_prefix(TASK_TOKEN_PREFIX));
         let task = task_arn.and_then(|arn| task_roles::caller(core, scope.clone(), arn));
         if !self.wants_signatures(core) {
-            return Ok(task.unwrap_or_else(|| unproven(core, id, token, service)));
+            let claim = || unproven(core, id, token, service);
+            return Ok(match relayed {
+                Some(CallingTask(arn)) => task_roles::relayed_caller(core, arn, claim(), service),
+                None => task.unwrap_or_else(claim),
+            });
         }
         if let Some((task, secret)) =
             task.filter(|_| core.is_closed()).zip(task_arn.and_then(|arn| task_roles::secret(core, arn)))

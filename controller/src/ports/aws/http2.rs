@@ -1,7 +1,6 @@
 //! HTTP/2 without TLS, which the Kinesis clients of Java and JavaScript speak by default. Other services have only HTTP/1.1.
 
 use std::io;
-use std::net::SocketAddr;
 use std::pin::pin;
 use std::time::Duration;
 
@@ -18,6 +17,8 @@ use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tower::ServiceExt as _;
+
+use super::client::Client;
 
 /// Requests under way on one connection. Clients open another connection for more.
 const STREAMS_MAX: u32 = 32;
@@ -37,7 +38,7 @@ pub(super) fn is_for_kinesis(request: &Request) -> bool {
 }
 
 /// Routes a request as if it had come by HTTP/1.1, so that it passes the same checks.
-pub(super) async fn respond(router: Router, client: SocketAddr, mut request: Request) -> io::Result<Response> {
+pub(super) async fn respond(router: Router, client: Client, mut request: Request) -> io::Result<Response> {
     if !is_for_kinesis(&request) || request.uri().path() != "/" || request.uri().query().is_some() {
         return Err(io::ErrorKind::Unsupported.into());
     }
@@ -47,11 +48,11 @@ pub(super) async fn respond(router: Router, client: SocketAddr, mut request: Req
             .headers_mut()
             .insert(header::HOST, HeaderValue::from_str(authority.as_str()).map_err(io::Error::other)?);
     }
-    request.extensions_mut().insert(client);
+    client.mark(request.extensions_mut());
     router.oneshot(request).await.map_err(io::Error::other)
 }
 
-pub(super) async fn serve(stream: TcpStream, client: SocketAddr, router: Router, stop: CancellationToken) {
+pub(super) async fn serve(stream: TcpStream, client: Client, router: Router, stop: CancellationToken) {
     // A gRPC client that has the wrong port must see a failed connection, so that it tries its other addresses.
     let mistaken = CancellationToken::new();
     let service = service_fn(|request: Request<Incoming>| {
@@ -59,7 +60,7 @@ pub(super) async fn serve(stream: TcpStream, client: SocketAddr, router: Router,
         if !is_for_kinesis(&request) {
             mistaken.cancel();
         }
-        respond(router.clone(), client, request)
+        respond(router.clone(), client.clone(), request)
     });
     let mut server = http2::Builder::new(TokioExecutor::new());
     server.max_concurrent_streams(STREAMS_MAX);

@@ -4,6 +4,7 @@
 //! by each request ([`address`]). Those for other services go to the [`fallback`] endpoint; browsers get the [`dashboard`].
 
 mod address;
+mod client;
 mod connections;
 mod dashboard;
 mod destination;
@@ -53,10 +54,12 @@ use destination::Destination;
 use drydock_controller_hooks::Client;
 use drydock_controller_hooks::host::caller::Caller;
 use drydock_controller_hooks::host::errors::ApiError;
+use drydock_model::browsers::Refusal;
 use drydock_model::error::Origin::Aws;
 use drydock_model::traces;
 use drydock_proto::control::ServiceProblem;
 use drydock_protocols::{Answer, Model, Protocol, Sent, Unwritable};
+use drydock_tls::local_users::{self, Stranger};
 use failure::{Failure, with_id, with_protocol};
 use fallback::Fallbacks;
 use futures_util::StreamExt as _;
@@ -117,7 +120,11 @@ pub(crate) async fn serve(
         streams,
         stop: stop.clone(),
     };
-    let opening = connections::Opening { https, shared: core.shared_port.as_ref().map(|_| port.clone()) };
+    let opening = connections::Opening {
+        https,
+        shared: core.shared_port.as_ref().map(|_| port.clone()),
+        local: local_users::is_for_this_machine(&listener).then(|| port.clone()),
+    };
     // axum clones a handler's state for each request, which is cheaper behind one pointer.
     let state = Arc::new(port.clone());
     let router = suites::routes()
@@ -145,10 +152,13 @@ async fn before_routes(State(port): State<Arc<Port>>, mut request: Request, next
         request.headers_mut().remove("sec-fetch-site");
     }
     // Health and figures are nobody else's either, and a page may open a WebSocket anywhere.
-    if let Err(refusal) = browsers::check(&port.core.public_names, request.uri(), request.headers()) {
+    let is_relayed = request.extensions().get::<client::Relayed>().is_some();
+    let checked = browsers::check(&port.core.public_names, request.uri(), request.headers());
+    if let Some(refusal) = checked.err().or(is_relayed.then_some(Refusal::Page)) {
         let (mut head, body) = request.into_parts();
         if let Err(refusal) = Box::pin(s3::admit_page(&port, &head, refusal)).await {
-            return refuse_page(&port.core, refusal.into());
+            let relayed = || drydock_access::denied(Stranger::Relayed.to_string()).into();
+            return refuse_page(&port.core, if is_relayed { relayed() } else { refusal.into() });
         }
         head.extensions.insert(s3::FromPage);
         request = Request::from_parts(head, body);

@@ -1,11 +1,12 @@
-//! The answer to a connection that is one too many: HTTP 503 as AWS's clients know it and try again. Reads
-//! what comes for a bounded time, and keeps none of it.
+//! The answer to a connection that isn't served, in a form that AWS's clients know. Reads what comes for a bounded time, and keeps
+//! none of it.
 
 use std::io;
 use std::time::Duration;
 
 use drydock_model::ids::hyphenated;
 use drydock_protocols::Protocol;
+use drydock_tls::local_users::Stranger;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 
@@ -16,13 +17,20 @@ const PART: usize = 4 * 1024;
 /// What ends the headers of a request.
 const END: &[u8] = b"\r\n\r\n";
 
+/// Why a connection isn't served.
+pub(super) enum Reason {
+    /// Clients try again after this.
+    TooMany,
+    Stranger(Stranger),
+}
+
 /// Answers and closes, each step within `patience`.
-pub(super) async fn tell(mut stream: TcpStream, patience: Duration) {
+pub(super) async fn tell(mut stream: TcpStream, reason: Reason, patience: Duration) {
     // Some clients take an answer that comes before their request for a fault. One who sends nothing gets it nevertheless.
     let asked = tokio::time::timeout(patience, read_head(&mut stream)).await;
     let left = asked.ok().and_then(Result::ok).unwrap_or(usize::MAX);
     let rest = async {
-        stream.write_all(answer().as_bytes()).await?;
+        stream.write_all(answer(&reason).as_bytes()).await?;
         stream.shutdown().await?;
         forget(&mut stream, left).await
     };
@@ -30,6 +38,18 @@ pub(super) async fn tell(mut stream: TcpStream, patience: Duration) {
         Ok(Ok(())) => {}
         Ok(Err(error)) => tracing::debug!(%error, "a refused connection to the AWS port ended"),
         Err(_) => tracing::debug!("a refused connection to the AWS port didn't end in time"),
+    }
+}
+
+/// Responds to bytes that are neither HTTP nor an introduction, as hyper would.
+pub(super) async fn tell_malformed(mut stream: TcpStream, patience: Duration) {
+    let telling = async {
+        stream.write_all(b"HTTP/1.1 400 Bad Request\r\nconnection: close\r\ncontent-length: 0\r\n\r\n").await?;
+        stream.shutdown().await?;
+        forget(&mut stream, usize::MAX).await
+    };
+    if let Ok(Err(error)) = tokio::time::timeout(patience, telling).await {
+        tracing::debug!(%error, "a malformed connection to the AWS port ended");
     }
 }
 
@@ -77,10 +97,14 @@ async fn forget(stream: &mut TcpStream, left: usize) -> io::Result<()> {
     Ok(())
 }
 
-fn answer() -> String {
-    let body = r#"{"__type":"ThrottlingException","message":"Rate exceeded"}"#;
+fn answer(reason: &Reason) -> String {
+    let (status, exception, message) = match reason {
+        Reason::TooMany => ("503 Service Unavailable", "ThrottlingException", "Rate exceeded".to_owned()),
+        Reason::Stranger(stranger) => ("403 Forbidden", "AccessDeniedException", stranger.to_string()),
+    };
+    let body = serde_json::json!({ "__type": exception, "message": message }).to_string();
     format!(
-        "HTTP/1.1 503 Service Unavailable\r\nContent-Type: {}\r\nx-amzn-ErrorType: ThrottlingException\r\n\
+        "HTTP/1.1 {status}\r\nContent-Type: {}\r\nx-amzn-ErrorType: {exception}\r\n\
          x-amzn-RequestId: {}\r\nConnection: close\r\nContent-Length: {}\r\n\r\n{body}",
         Protocol::Json11.content_type(),
         crate::membership::identity::random().map_or_else(|_| "0".to_owned(), hyphenated),

@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 use std::net::{IpAddr, Ipv4Addr};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bollard::Docker;
@@ -20,10 +21,12 @@ use drydock_client::runtime::stop_signal;
 use drydock_node_agent::leftovers::{self, INNER_VARIABLE};
 use drydock_node_agent::runtime::docker::location::Engine;
 use drydock_node_agent::runtime::docker::own_container::OwnContainer;
+use drydock_tls::local_users;
 use futures_util::StreamExt as _;
 use futures_util::future::join_all;
 use tokio::net::TcpListener;
 
+use super::neighbours::Neighbours;
 use super::relay::{API, AWS, Socket};
 use super::{EXIT_PORTS_TAKEN, Outside, aws_port, health, names};
 use crate::up::console::Console;
@@ -140,7 +143,7 @@ impl Front {
             return Ok(Outcome::Unsuitable(format!("{} is in no volume", self.data_dir.display())));
         };
         if outside.published.port == 0 {
-            console.line("note: the AWS port isn't published (docker run -p), so the addresses below work only on Docker's own machine");
+            console.line("note: the AWS port isn't published (docker run -p), so the addresses below work only for root on Docker's own machine");
         }
         let listeners = listen(arguments).await?;
         let mut signal = Box::pin(stop_signal());
@@ -152,11 +155,15 @@ impl Front {
             Ok(id) => id,
             Err(failure) => return Ok(Outcome::Unsuitable(failure.to_string())),
         };
+        let neighbours = Arc::new(Neighbours::of(self.docker.clone(), &self.details));
         let relaying = async {
             // Until then, clients wait in the listeners' backlogs.
             socket.opened().await;
             health::announce((Ipv4Addr::LOCALHOST, aws_port(arguments)).into(), console);
-            join_all(listeners.iter().map(|(listener, destination)| socket.pass_in(listener, *destination))).await;
+            join_all(
+                listeners.iter().map(|(listener, destination)| socket.pass_in(listener, *destination, &neighbours)),
+            )
+            .await;
             std::future::pending().await
         };
         let ended = tokio::select! {
@@ -226,6 +233,9 @@ impl Front {
         let words = [program.into_os_string()].into_iter().chain(std::env::args_os().skip(1));
         let mut variables: Vec<String> =
             std::env::vars_os().map(|(name, value)| format!("{}={}", name.display(), value.display())).collect();
+        // The image admits all users. The inner container's ports are on the engine's machine, and only the front uses them.
+        variables.retain(|variable| !variable.starts_with(local_users::VARIABLE));
+        variables.push(format!("{}=", local_users::VARIABLE));
         variables.push(format!("{INNER_VARIABLE}={}", serde_json::json!(outside)));
         let body = ContainerCreateBody {
             env: Some(variables),

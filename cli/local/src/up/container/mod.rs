@@ -11,6 +11,7 @@ pub mod images;
 pub(super) mod launcher;
 pub mod logins;
 mod names;
+mod neighbours;
 mod relay;
 mod socket;
 

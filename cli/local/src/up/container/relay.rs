@@ -9,9 +9,11 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use drydock_tls::introduction;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, copy_bidirectional_with_sizes};
 use tokio::net::{TcpListener, TcpStream, UnixListener, UnixStream};
 
+use super::neighbours::Neighbours;
 use crate::up::layout::Layout;
 
 pub(super) const AWS: u8 = 0;
@@ -50,17 +52,22 @@ impl Socket {
     }
 
     /// The front's side. Never returns.
-    pub(super) async fn pass_in(&self, listener: &TcpListener, destination: [u8; 2]) {
+    pub(super) async fn pass_in(&self, listener: &TcpListener, destination: [u8; 2], neighbours: &Arc<Neighbours>) {
         loop {
-            let Ok((mut client, _)) = listener.accept().await else {
+            let Ok((mut client, address)) = listener.accept().await else {
                 tokio::time::sleep(RETRY_PAUSE).await;
                 continue;
             };
-            let path = self.path();
+            let (path, neighbours) = (self.path(), Arc::clone(neighbours));
             tokio::spawn(async move {
                 client.set_nodelay(true)?;
                 let mut inner = UnixStream::connect(path).await?;
                 inner.write_all(&destination).await?;
+                if let Some(task_arn) = neighbours.task_at(address.ip()).await?
+                    && (destination[0] == API || !introduction::send(&mut inner, &task_arn).await?)
+                {
+                    return Err(io::ErrorKind::PermissionDenied.into());
+                }
                 copy_bidirectional_with_sizes(&mut client, &mut inner, BUFFER_BYTES, BUFFER_BYTES).await
             });
         }

@@ -24,6 +24,7 @@ pub(super) use live::Streams;
 pub(super) use login::log_in;
 use viewer::Viewer;
 
+use super::client::CallingTask;
 use super::destination::Destination;
 use super::{Port, body_of};
 
@@ -104,6 +105,11 @@ pub(super) async fn answer(port: &Port, asked: DashboardRequest, request: Reques
         DashboardRequest::MailBody => Screen::Mail,
     };
     let (head, body) = request.into_parts();
+    // Without a login, the pages would take the task for the cluster's owner.
+    if head.extensions.get::<CallingTask>().is_some() && !port.gate.wants_signatures(&port.core) {
+        let refusal = Refusal { status: 403, why: "Tasks can't use the dashboard.".to_owned() };
+        return with_headers(shown(port, &Page::refused(&Address::of(screen), &refusal, false), false));
+    }
     let visitor = match login::visitor(port, &head).await {
         Ok(visitor) => visitor,
         Err(error) => return undecided(port, &Address::of(screen), &error),

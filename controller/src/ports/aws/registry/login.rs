@@ -3,8 +3,8 @@
 
 use std::sync::Arc;
 
+use axum::http::StatusCode;
 use axum::http::request::Parts;
-use axum::http::{HeaderMap, StatusCode};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use drydock_controller_hooks::host::caller::{Caller, Rights};
@@ -14,12 +14,14 @@ use drydock_state::command::SCHEMA_CALLS;
 use drydock_storage::blobs::KEEP_ADDRESS;
 use serde_json::{Value, json};
 
+use super::super::client::CallingTask;
 use super::super::connections::is_encrypted;
 use super::super::failure::Failure;
 use super::super::shared::responses::registry_address;
 use super::super::streams::header;
 use super::super::{Port, logins};
 use super::Refusal;
+use crate::access::task_roles;
 use crate::core::Core;
 use crate::limits::{REGISTRY_ADDRESS_BYTES_MAX, REGISTRY_LOGIN_MS};
 
@@ -40,15 +42,22 @@ fn password(port: &Port, caller: &Caller, until: Millis) -> Option<String> {
 }
 
 /// Whose a request to the registry is.
-pub(super) fn caller(port: &Port, headers: &HeaderMap) -> Result<Caller, Refusal> {
+pub(super) fn caller(port: &Port, head: &Parts) -> Result<Caller, Refusal> {
     let user = || {
-        let login = STANDARD.decode(header(headers, "authorization")?.strip_prefix("Basic ")?).ok()?;
+        let login = STANDARD.decode(header(&head.headers, "authorization")?.strip_prefix("Basic ")?).ok()?;
         let given = std::str::from_utf8(&login).ok()?.strip_prefix(USER)?.strip_prefix(':')?;
         logins::holder(port, PURPOSE, given)
     };
     let text = "There is no login, or it has expired: aws ecr get-login-password | docker login --username AWS --password-stdin HOST";
+    let without_login = || {
+        let root = Caller::root(port.core.scope.clone());
+        match head.extensions.get() {
+            Some(CallingTask(arn)) => task_roles::relayed_caller(&port.core, arn, root, "ecr"),
+            None => root,
+        }
+    };
     user()
-        .or_else(|| (!port.gate.wants_signatures(&port.core)).then(|| Caller::root(port.core.scope.clone())))
+        .or_else(|| (!port.gate.wants_signatures(&port.core)).then(without_login))
         .ok_or_else(|| Refusal::new(StatusCode::UNAUTHORIZED, "UNAUTHORIZED", text))
 }
 

@@ -42,7 +42,7 @@ pub(super) async fn answer(port: &Port, request: Request) -> Response {
 
 async fn carry_out(port: &Port, head: &Parts, body: Body) -> Result<Response, Refusal> {
     let (core, method) = (&port.core, head.method.as_str());
-    let caller = core.authenticate(|| login::caller(port, &head.headers)).await??;
+    let caller = core.authenticate(|| login::caller(port, head)).await??;
     let caller = caller.at(head.extensions.get().copied());
     let path = head.uri.path().trim_start_matches("/v2").trim_start_matches('/');
     if path.is_empty() && matches!(method, "GET" | "HEAD") {

@@ -1,7 +1,6 @@
 //! Recognizes HTTP/2 and the applications' TLS by a connection's first bytes, and takes such connections off the AWS port.
 
 use std::io;
-use std::net::SocketAddr;
 use std::time::Duration;
 
 use axum::Router;
@@ -16,6 +15,7 @@ use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use rustls::server::Acceptor;
 use tokio::net::TcpStream;
 
+use super::super::client::Client;
 use super::super::{Port, http2 as for_kinesis};
 use super::applications::{self, Route};
 use crate::limits::{API_KEEPALIVE_INTERVAL, API_KEEPALIVE_TIMEOUT, AWS_HEAD_MAX};
@@ -39,15 +39,15 @@ enum Protocol {
 pub(in super::super) async fn divert(
     port: &Port,
     mut client: TcpStream,
+    peer: &Client,
     router: &Router,
 ) -> io::Result<Option<TcpStream>> {
     let Some(shared) = &port.core.shared_port else { return Ok(Some(client)) };
     match tokio::time::timeout(AWS_HEAD_MAX, peek(&client)).await?? {
         Protocol::Aws => return Ok(Some(client)),
         Protocol::Http2 => {
-            let peer = client.peer_addr()?;
             let service = service_fn(|request: Request<Incoming>| {
-                respond_in_http2(port.clone(), router.clone(), peer, request.map(Body::new))
+                respond_in_http2(port.clone(), router.clone(), peer.clone(), request.map(Body::new))
             });
             let mut server = http2::Builder::new(TokioExecutor::new());
             // A client that has vanished would keep one of the port's connections for ever.
@@ -66,13 +66,17 @@ pub(in super::super) async fn divert(
 }
 
 /// A request in HTTP/2 is for an application, for Kinesis or for Drydock's gRPC API.
-async fn respond_in_http2(port: Port, router: Router, peer: SocketAddr, request: Request) -> io::Result<Response> {
+async fn respond_in_http2(port: Port, router: Router, peer: Client, request: Request) -> io::Result<Response> {
     let shared = port.core.shared_port.as_ref().ok_or(io::ErrorKind::Unsupported)?;
     if let Some(route) = Route::of(&request) {
         return Ok(applications::respond(&port.core, shared, route, request).await);
     }
     if for_kinesis::is_for_kinesis(&request) {
         return for_kinesis::respond(router, peer, request).await;
+    }
+    // The API would take these for the cluster's owner.
+    if peer.task.is_some() || peer.is_relayed {
+        return Ok(tonic::Status::permission_denied("tasks and load balancers can't use Drydock's own API").into_http());
     }
     // gRPC would be a way around the signatures.
     if port.gate.wants_signatures(&port.core) {
