@@ -18,6 +18,7 @@ pub mod options;
 pub mod output;
 pub mod pages;
 pub mod parameter_files;
+pub mod programs;
 pub mod projects;
 pub mod runtime;
 pub mod service_flags;

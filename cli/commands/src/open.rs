@@ -1,10 +1,11 @@
 //! `drydock service open`: the address at which a service answers, and a browser there.
 
 use std::io::IsTerminal as _;
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 
 use drydock_client::context::Context;
 use drydock_client::failure::Failure;
+use drydock_client::programs::{self, Purpose};
 
 use super::service_traffic;
 
@@ -20,7 +21,7 @@ pub async fn run(context: &Context, service: String) -> Result<(), Failure> {
     let is_mac = cfg!(target_os = "macos");
     if (desktop || is_mac) && std::io::stdout().is_terminal() {
         // Where there is no such program, the address is there all the same.
-        let _ = Command::new(if is_mac { "open" } else { "xdg-open" })
+        let _ = programs::command(if is_mac { "open" } else { "xdg-open" }, Purpose::Browser)
             .arg(&address)
             .stdin(Stdio::null())
             .stdout(Stdio::null())

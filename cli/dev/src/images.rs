@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 use bollard::Docker;
 use bollard::query_parameters::{InspectImageOptions, TagImageOptionsBuilder};
 use drydock_client::failure::Failure;
+use drydock_client::programs::{self, Purpose};
 use drydock_local::projects::built_images::{NAMESPACE, engine_failure};
 use drydock_local::up::console::Console;
 use drydock_project::build::Secret;
@@ -120,7 +121,12 @@ impl<'a> Repository<'a> {
     }
 
     fn command(&self, context: &Path) -> Command {
-        let mut command = Command::new("docker");
+        let mut command = programs::async_command("docker", Purpose::Docker);
+        for secret in self.image.settings.secrets.values() {
+            if let Secret::Variable(name) = secret {
+                command.envs(std::env::var_os(name).map(|value| (name, value)));
+            }
+        }
         command.envs(self.variables.iter().cloned());
         command.args(["build", "--force-rm", "--tag", &self.name]).arg(context);
         // Another builder wouldn't leave the image in the engine, and an attestation would give every build a new id.

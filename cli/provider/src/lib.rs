@@ -29,13 +29,13 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use drydock_client::failure::{EXIT_INTERRUPTED, Failure};
+use drydock_client::programs::{self, Purpose};
 use drydock_surroundings::Lookup;
 pub use journal::{Event, Journal};
 pub use note::{Blame, Note};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use tokio::net::UnixListener;
-use tokio::process::Command;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::LocalSet;
 
@@ -108,7 +108,7 @@ pub async fn run(settings_file: &Path, command: &[OsString]) -> Result<(), Failu
     }});
     let proxy = Arc::new(proxy::Proxy::start(settings, folder.path()).await?);
 
-    let mut terraform = Command::new(program);
+    let mut terraform = programs::async_command(program, Purpose::Own);
     terraform.args(arguments).env("TF_REATTACH_PROVIDERS", attachment.to_string());
     if std::env::var_os("GOGC").is_none() {
         // Terraform copies its whole state for each change, and would spend much of its time collecting that garbage.

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use drydock_client::programs::{self, Purpose};
 use http::Request;
 use http_body_util::{BodyExt as _, Full};
 use hyper::client::conn::http2::{Builder, SendRequest};
@@ -15,7 +16,7 @@ use hyper_util::rt::{TokioExecutor, TokioIo};
 use prost::Message as _;
 use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::net::UnixStream;
-use tokio::process::{Child, Command};
+use tokio::process::Child;
 use tokio::sync::{Mutex, OnceCell};
 
 use crate::Settings;
@@ -168,7 +169,7 @@ impl Plugins {
     async fn start(&self) -> io::Result<Arc<Plugin>> {
         let mut children = self.children.lock().await;
         let log = self.folder.join(format!("{}.log", children.len()));
-        let mut command = Command::new(&self.program);
+        let mut command = programs::async_command(&self.program, Purpose::Own);
         command.envs(VARIABLES).envs(self.variables.iter().cloned());
         command.env("PLUGIN_PROTOCOL_VERSIONS", protocol::VERSION.to_string());
         command.env("TMPDIR", &self.folder).env("VCR_PATH", &self.folder);

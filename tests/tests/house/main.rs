@@ -7,6 +7,7 @@ mod compatibility;
 mod documents;
 mod features;
 mod labels;
+mod programs;
 mod recorded;
 mod release;
 mod released;

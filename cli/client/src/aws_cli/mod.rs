@@ -13,6 +13,7 @@ use tokio::io::{AsyncRead, AsyncReadExt as _};
 use tokio::process::Command;
 
 use crate::failure::Failure;
+use crate::programs::{self, Purpose};
 
 /// Calls in progress at a time; the others wait. Each run of the AWS CLI takes about 100 MiB.
 pub const PARALLEL_CALLS_MAX: usize = 6;
@@ -75,7 +76,7 @@ pub async fn call(call: Call, region: Option<&str>, request: &Value) -> Result<V
 }
 
 fn command(call: Call, region: Option<&str>, request: &Value) -> Command {
-    let mut command = Command::new("aws");
+    let mut command = programs::async_command("aws", Purpose::Aws);
     command.arg(call.service()).arg(call.command());
     // Inside one JSON object, the CLI can't take a name for an option or for a `file://` address.
     command.arg("--cli-input-json").arg(request.to_string());

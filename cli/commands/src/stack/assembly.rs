@@ -6,6 +6,7 @@ use std::process::Stdio;
 use drydock_client::client::Kind;
 use drydock_client::context::Context;
 use drydock_client::failure::Failure;
+use drydock_client::programs::{self, Purpose};
 use drydock_client::tables;
 use drydock_kit::resources::{entries, items, text};
 use drydock_proto::control::{StatusRequest, StatusResponse};
@@ -227,7 +228,9 @@ fn for_cluster(context: &Context, status: &StatusResponse, artifact: &Artifact) 
 
 /// Runs Docker's own command, which knows the user's builders and logins.
 async fn docker(wanted: &Wanted, folder: &Path, arguments: &[String]) -> Result<(), Failure> {
-    let mut command = tokio::process::Command::new("docker");
+    let secrets = arguments.iter().map(String::as_str).filter(|argument| argument.starts_with("--secret="));
+    let mut command = programs::async_command("docker", Purpose::Docker);
+    command.envs(programs::named_in(&secrets.collect::<Vec<_>>().join(" ")));
     command.envs(wanted.docker_variables.iter().cloned());
     let status =
         command.args(arguments).current_dir(folder).stdin(Stdio::null()).stdout(std::io::stderr()).status().await;

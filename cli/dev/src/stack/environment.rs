@@ -6,70 +6,21 @@ use std::os::unix::fs::{PermissionsExt as _, symlink};
 use std::path::{Path, PathBuf};
 
 use drydock_client::failure::Failure;
+use drydock_client::programs::Purpose;
 
 use super::endpoint::Endpoint;
 use super::files;
 
-/// The starts of the names that Terraform inherits while providers run. Most are for the shims of version managers.
-const FOR_TERRAFORM: [&str; 12] =
-    ["PATH", "TMPDIR", "LANG", "LC_", "TZ", "USER", "TF_VAR_", "TFENV_", "TOFUENV_", "TENV_", "ASDF_", "MISE_"];
-/// The starts of Terraform's own settings that downloads need.
-const FOR_DOWNLOADS: [&str; 4] = ["TF_CLI_CONFIG_FILE", "TF_TOKEN_", "TF_REGISTRY_", "TF_VAR_"];
-/// The starts of the names that lead through the user's network, in upper case.
-const FOR_NETWORK: [&str; 4] = ["HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY", "SSL_CERT_"];
 /// SSH finds its keys without `HOME`, and the system's settings of Git may name a keychain.
 const GIT_WITHOUT_LOGINS: [(&str, &str); 3] =
     [("GIT_SSH_COMMAND", "false"), ("GIT_CONFIG_NOSYSTEM", "1"), ("GIT_TERMINAL_PROMPT", "0")];
-/// A CDK app inherits no variable whose name contains one of these words.
-const NOT_FOR_APPS: [&str; 12] = [
-    "AWS",
-    "AMAZON",
-    "BOTO",
-    "CDK_",
-    "KEY",
-    "SECRET",
-    "TOKEN",
-    "PASSWORD",
-    "CREDENTIAL",
-    "PROFILE",
-    "PROXY",
-    "ENDPOINT",
-];
 /// The parts of the user's home folder in which interpreters, their packages and version managers are installed.
 const TOOLCHAINS: &str = ".asdf .bun .cache .config/mise .config/tfenv .docker .dotnet .gradle .local .m2 .nodenv .npm .nuget .nvm \
     .opentofu-version .pyenv .sdkman .tenv .terraform-version .tfenv .tofuenv .tool-versions .volta go Library/Caches Library/Python";
 
-/// What a tool is run for.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Purpose {
-    /// Terraform fetches modules and providers, with the user's network and logins for Git and registries. No provider runs.
-    Download,
-    /// The same with the user's network, but without any login.
-    AnonymousDownload,
-    /// Terraform runs providers.
-    Terraform,
-    /// The CDK runs the user's app, which may read settings of its own.
-    App,
-}
-
-impl Purpose {
-    fn inherits(self, name: &str) -> bool {
-        let starts_with = |starts: &[&str]| starts.iter().any(|start| name.starts_with(start));
-        match self {
-            Self::Download => starts_with(&FOR_DOWNLOADS) || !starts_with(&["AWS_", "TF_", "TOFU_"]),
-            Self::AnonymousDownload => {
-                starts_with(&FOR_TERRAFORM) || FOR_NETWORK.iter().any(|start| name.to_uppercase().starts_with(start))
-            }
-            Self::Terraform => starts_with(&FOR_TERRAFORM),
-            Self::App => name == "CDK_DOCKER" || !NOT_FOR_APPS.iter().any(|word| name.to_uppercase().contains(word)),
-        }
-    }
-}
-
-/// A tool's whole environment.
+/// The variables that replace or add to those that a tool inherits.
 pub(super) fn variables(purpose: Purpose, endpoint: &Endpoint, home: &Path) -> BTreeMap<OsString, OsString> {
-    let mut variables: BTreeMap<_, _> =
-        std::env::vars_os().filter(|(name, _)| purpose.inherits(&name.to_string_lossy())).collect();
+    let mut variables = BTreeMap::new();
     let url = endpoint.url();
     let s3_control_url = endpoint.url_with_host("localhost");
     let mut settings = vec![
@@ -96,6 +47,10 @@ pub(super) fn variables(purpose: Purpose, endpoint: &Endpoint, home: &Path) -> B
     }
     if purpose != Purpose::Download {
         variables.insert("HOME".into(), home.into());
+        // The tools don't get `XDG_DATA_HOME`, below which mise may be installed.
+        if let (None, Some(data)) = (std::env::var_os("MISE_DATA_DIR"), std::env::var_os("XDG_DATA_HOME")) {
+            variables.insert("MISE_DATA_DIR".into(), Path::new(&data).join("mise").into());
+        }
     }
     variables.extend(settings.into_iter().map(|(name, value)| (name.into(), value.into())));
     variables
@@ -121,34 +76,14 @@ pub(super) fn prepare_home(home: &Path) -> Result<(), Failure> {
 
 /// Looks for a program in the user's `PATH`.
 pub(super) fn find_program(name: &str) -> Option<PathBuf> {
-    let is_program =
-        |path: &PathBuf| path.metadata().is_ok_and(|file| file.is_file() && file.permissions().mode() & 0o111 != 0);
-    let program = std::env::split_paths(&std::env::var_os("PATH")?).map(|folder| folder.join(name)).find(is_program)?;
-    std::path::absolute(program).ok()
+    find_programs(name).into_iter().next()
 }
 
-#[cfg(test)]
-mod tests {
-    use super::Purpose::{AnonymousDownload, App, Download, Terraform};
-
-    #[test]
-    fn no_tool_inherits_an_account_or_a_state() {
-        for name in ["AWS_PROFILE", "AWS_ENDPOINT_URL_ECS", "AWS_CONTAINER_CREDENTIALS_FULL_URI", "AWS_ROLE_ARN"] {
-            assert!(
-                [AnonymousDownload, App, Download, Terraform].iter().all(|purpose| !purpose.inherits(name)),
-                "{name}"
-            );
-        }
-        for name in ["TF_CLI_ARGS_init", "TF_DATA_DIR", "TF_WORKSPACE", "TF_REATTACH_PROVIDERS", "TF_ENCRYPTION"] {
-            assert!(!Download.inherits(name) && !Terraform.inherits(name), "{name}");
-        }
-        for name in ["TF_TOKEN_example_com", "https_proxy", "GITHUB_TOKEN"] {
-            assert!(Download.inherits(name) && !Terraform.inherits(name) && !App.inherits(name), "{name}");
-        }
-        for name in ["TF_TOKEN_example_com", "TF_CLI_CONFIG_FILE", "GITHUB_TOKEN", "SSH_AUTH_SOCK"] {
-            assert!(!AnonymousDownload.inherits(name), "{name}");
-        }
-        assert!(AnonymousDownload.inherits("https_proxy") && AnonymousDownload.inherits("PATH"));
-        assert!(App.inherits("STAGE") && Terraform.inherits("TF_VAR_stage"));
-    }
+/// All programs of this name, in the order of the user's `PATH`.
+pub(super) fn find_programs(name: &str) -> Vec<PathBuf> {
+    let is_program =
+        |path: &PathBuf| path.metadata().is_ok_and(|file| file.is_file() && file.permissions().mode() & 0o111 != 0);
+    let folders = std::env::var_os("PATH").unwrap_or_default();
+    let programs = std::env::split_paths(&folders).map(|folder| folder.join(name)).filter(is_program);
+    programs.filter_map(|program| std::path::absolute(program).ok()).collect()
 }

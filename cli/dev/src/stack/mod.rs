@@ -9,6 +9,7 @@ mod files;
 pub mod inventions;
 mod package_logins;
 mod progress;
+mod shims;
 mod terraform;
 mod tool;
 

@@ -11,12 +11,13 @@ use std::time::{Duration, Instant};
 
 use drydock_client::failure::Failure;
 use drydock_client::output::Screen;
+use drydock_client::programs::{self, Purpose};
 use rustix::process::{Pid, Signal, kill_process, kill_process_group};
 use tokio::process::{Child, Command};
 
 use super::Site;
 use super::endpoint::Endpoint;
-use super::environment::{self, Purpose};
+use super::environment;
 use super::files::{self, cannot};
 
 const POLL: Duration = Duration::from_millis(100);
@@ -89,8 +90,8 @@ impl Runner {
     }
 
     pub(super) fn command(&self, program: &Path, folder: &Path, purpose: Purpose) -> Command {
-        let mut command = Command::new(program);
-        command.env_clear().envs(environment::variables(purpose, &self.endpoint, &self.home));
+        let mut command = programs::async_command(program, purpose);
+        command.envs(environment::variables(purpose, &self.endpoint, &self.home));
         command.current_dir(folder).env("PWD", folder).stdin(Stdio::null());
         // A second interrupt makes Terraform quit without saving, so it must not get the terminal's as well as ours. Downloads stay in
         // the foreground, where Git can ask for a passphrase.
@@ -98,6 +99,11 @@ impl Runner {
             command.process_group(0);
         }
         command
+    }
+
+    /// A version manager's command in a folder of the project.
+    pub(super) fn manager_command(&self, program: &Path, folder: &Path) -> Command {
+        self.command(program, folder, Purpose::Download)
     }
 
     /// Runs a command. The observer gets each line of its output, and `None` whenever there is no new line.

@@ -7,7 +7,7 @@ use std::process::Stdio;
 use drydock_client::client::Client;
 use drydock_client::failure::Failure;
 use drydock_client::local_cluster;
-use tokio::process::Command;
+use drydock_client::programs::{self, Purpose};
 
 use super::report::Problem;
 use crate::projects;
@@ -80,7 +80,7 @@ impl Cluster {
     async fn drydock(&self, words: &[String]) -> Result<(), String> {
         let program =
             std::env::current_exe().map_err(|error| format!("can't find this program's own file: {error}"))?;
-        let mut command = Command::new(program);
+        let mut command = programs::async_command(program, Purpose::Own);
         // Ctrl-C must not interrupt a start or a removal halfway.
         command.args(words).arg("--data-dir").arg(&self.folder).stdin(Stdio::null()).process_group(0);
         let output = command.output().await.map_err(|error| format!("can't run this program: {error}"))?;

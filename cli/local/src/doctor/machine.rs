@@ -4,9 +4,9 @@ use std::process::Stdio;
 
 use bollard::Docker;
 use bollard::models::SystemInfoCgroupVersionEnum;
+use drydock_client::programs::{self, Purpose};
 use drydock_node_agent::runtime::docker::location::{Engine, Location};
 use drydock_node_agent::runtime::docker::{context, user};
-use tokio::process::Command;
 
 use super::report::Problem;
 use crate::up::container::images;
@@ -37,7 +37,7 @@ pub(super) async fn engine() -> Result<(String, (Docker, Location)), Problem> {
 }
 
 async fn succeeds(program: &str, arguments: &[&str]) -> bool {
-    let mut command = Command::new(program);
+    let mut command = programs::async_command(program, Purpose::Docker);
     command.args(arguments).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
     command.status().await.is_ok_and(|status| status.success())
 }

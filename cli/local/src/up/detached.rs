@@ -12,6 +12,7 @@ use drydock_client::failure::Failure;
 use drydock_client::local_cluster;
 use drydock_client::output::reminder::Reminder;
 use drydock_client::output::{Screen, complain};
+use drydock_client::programs::{self, Purpose};
 
 use super::holder::{Holder, Phase};
 use super::loading::LOADING_MAX;
@@ -68,7 +69,7 @@ pub(super) async fn launch(
     supervise::cut_log(&log);
     reader.seek(SeekFrom::End(0)).map_err(log_failure())?;
     let program = std::env::current_exe().map_err(Failure::system("can't find this program's own file"))?;
-    let mut command = tokio::process::Command::new(program);
+    let mut command = programs::async_command(program, Purpose::Own);
     command.args(words).arg("--in-background").stdin(Stdio::null());
     command.stdout(output.try_clone().map_err(log_failure())?).stderr(output);
     let mut child = command.spawn().map_err(Failure::system("can't start the cluster"))?;

@@ -12,6 +12,7 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
 use drydock_client::failure::{EXIT_FOR_GOOD, EXIT_REMOVED, Failure};
+use drydock_client::programs::{self, Purpose};
 use tokio::process::{Child, Command};
 use tokio::sync::{mpsc, watch};
 
@@ -160,7 +161,7 @@ fn spawn(program: &Program) -> Result<Child, Failure> {
     let doing = || Failure::system(format!("can't start {}", program.name));
     let log = File::options().create(true).append(true).open(&program.log);
     let log = log.map_err(Failure::system(format!("can't write {}", program.log.display())))?;
-    let mut command = std::process::Command::new(own_executable()?);
+    let mut command = programs::command(own_executable()?, Purpose::Own);
     command.arg0("drydock").args(&program.arguments);
     command.stdin(Stdio::piped()).stdout(log.try_clone().map_err(doing())?).stderr(log);
     // A group of its own: Ctrl-C is for the supervisor, which stops the children in order.

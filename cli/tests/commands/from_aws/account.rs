@@ -86,6 +86,7 @@ impl Account {
     pub(super) fn command(&self, arguments: &str) -> Command {
         let mut command = command(&["simulate", "--seeds", "1"]);
         command.args(arguments.split_whitespace()).current_dir(self.folder.path()).env("ACCOUNT", self.folder.path());
+        command.env("DRYDOCK_PASS_ENV", "ACCOUNT");
         command.env("PATH", concat!(env!("CARGO_MANIFEST_DIR"), "/tests/commands/from_aws:/usr/bin:/bin"));
         command
     }

@@ -1,5 +1,7 @@
 //! `drydock dev` uses no credentials, backend or state of the project, and changes none of its files.
 
+mod programs;
+mod reviewer;
 mod terragrunt;
 
 use std::collections::BTreeMap;

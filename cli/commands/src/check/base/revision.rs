@@ -10,6 +10,7 @@ use std::path::{Component, Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use drydock_client::failure::Failure;
+use drydock_client::programs::{self, Purpose};
 use tempfile::TempDir;
 
 /// A revision whose wanted files are larger together is refused.
@@ -79,9 +80,9 @@ impl Entry {
 }
 
 fn git(folder: &Path) -> Command {
-    let mut command = Command::new("git");
-    // A hook that runs the check has these variables, relative to its own folder.
-    command.env_remove("GIT_DIR").env_remove("GIT_INDEX_FILE").env_remove("GIT_WORK_TREE");
+    let mut command = programs::command("git", Purpose::Git);
+    // A folder of the checked repository can pose as a bare repository, whose settings name programs.
+    command.args(["-c", "safe.bareRepository=explicit"]);
     command.args(["--no-optional-locks", "-c", "core.fsmonitor=false", "-C"]).arg(folder).stdin(Stdio::null());
     command
 }

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Once;
 
 use drydock_client::failure::Failure;
+use drydock_client::programs::{self, Purpose};
 use drydock_commands::stack::assembly;
 use drydock_commands::stack::source::{Wanted, read, wrong};
 use drydock_project::plan::Cdk;
@@ -17,7 +18,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use self::lookups::{Answers, Lookup};
-use super::environment::{Purpose, find_program};
+use super::environment::find_program;
 use super::progress::Progress;
 use super::tool::Runner;
 use super::{Site, files, package_logins};
@@ -108,7 +109,7 @@ pub(super) async fn synthesize(app: &Cdk, site: &Site) -> Result<Vec<Wanted>, Fa
     }
     // The app may run Docker to bundle its assets.
     let docker_variables = docker_variables(&site.outside, &runner.folder)?;
-    command.envs(docker_variables.iter().cloned());
+    command.envs(programs::engine_variables()).envs(docker_variables.iter().cloned());
     command.envs(VARIABLES).args(["synth", "--quiet", "--no-notices", "--output"]).arg(&output);
     // A check has no account that could answer, and builds no asset.
     if site.is_check {
@@ -171,7 +172,9 @@ async fn run_until_answered(
         lookups.extend(missing);
     }
     Err(Failure::Other(format!(
-        "`cdk synth` failed:\n{last_lines}\nThe app can reach only the cluster, so its packages must be installed."
+        "`cdk synth` failed:\n{last_lines}\nThe app can reach only the cluster, so its packages must be installed. Of your own \
+         variables, it gets those that {} names.",
+        programs::PASSED_VARIABLES
     )))
 }
 

@@ -1,13 +1,13 @@
 //! Starts Terraform behind the proxy for the AWS provider.
 
 use drydock_client::failure::Failure;
+use drydock_client::programs::Purpose;
 use drydock_provider::Settings;
 use tokio::process::Command;
 
 use super::state::State;
 use super::steps::JOURNAL_FILE;
 use super::workspace::{Prepared, Workspace};
-use crate::stack::environment::Purpose;
 use crate::stack::files;
 
 /// Much of an `apply` is the provider's idle waiting, which the default of 10 would queue up.
@@ -18,7 +18,7 @@ pub(super) fn command(workspace: &Workspace<'_>, prepared: &Prepared) -> Result<
     let site = workspace.site;
     let runner = &workspace.runner;
     let mut command = match workspace.aws_provider()? {
-        None => runner.command(&workspace.program, &workspace.root, Purpose::Terraform),
+        None => runner.command(&workspace.executable, &workspace.root, Purpose::Terraform),
         Some((locked, program)) => {
             let lookups = prepared.configuration.lookups();
             let mut types = State::read(site)?.types;
@@ -46,7 +46,7 @@ pub(super) fn command(workspace: &Workspace<'_>, prepared: &Prepared) -> Result<
             files::write_json(&settings_file, &settings)?;
             let drydock = std::env::current_exe().map_err(Failure::system("can't find this program"))?;
             let mut command = runner.command(&drydock, &workspace.root, Purpose::Terraform);
-            command.arg("provider-proxy").arg(settings_file).arg("--").arg(&workspace.program);
+            command.arg("provider-proxy").arg(settings_file).arg("--").arg(&workspace.executable);
             command
         }
     };

@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Once;
 
 use drydock_client::failure::Failure;
+use drydock_client::programs::Purpose;
 use drydock_project::plan::Terraform;
 use drydock_terraform::{
     Configuration, Instance, LockedProvider, Module, OUTDATED_PROVIDER, Reader, Repair, Replaced, Setting,
@@ -20,10 +21,10 @@ use tokio::process::Command;
 use super::mirror::{Listing, Mirror};
 use super::report;
 use super::survey::{LOCK_FILE, Survey, unreadable};
-use crate::stack::environment::{Purpose, find_program};
+use crate::stack::environment::find_program;
 use crate::stack::progress::Progress;
 use crate::stack::tool::Runner;
-use crate::stack::{Site, files, tool};
+use crate::stack::{Site, files, shims, tool};
 
 pub(super) const STATE_FILE: &str = "terraform.tfstate";
 const OVERRIDE_FILE: &str = "zz_drydock_override.tf.json";
@@ -62,7 +63,10 @@ pub(super) struct Workspace<'a> {
     stack: &'a Terraform,
     pub(super) site: &'a Site,
     pub(super) runner: Runner,
+    /// As `PATH` has it.
     pub(super) program: PathBuf,
+    /// The same, or the program behind it if it is a shim.
+    pub(super) executable: PathBuf,
     reader: RefCell<Reader>,
     survey: Survey,
     listing: Listing,
@@ -111,6 +115,9 @@ impl<'a> Workspace<'a> {
         let mut reader = Reader::default();
         let survey = Survey::of(stack, &mut reader)?;
         let program = choose_program(&survey)?;
+        // A module that Terragrunt's settings have produced is outside the project.
+        let folder = if survey.root.starts_with(&runner.folder) { &site.project_folder } else { &survey.root };
+        let executable = shims::resolve(&program, folder, &runner).await?;
         let caches = site.cache_folder.canonicalize().map_err(files::cannot("find", &site.cache_folder))?;
         // A check keeps no downloads of its own, so it uses Terraform's cache if the user has one.
         let users_cache = std::env::var_os("TF_PLUGIN_CACHE_DIR").filter(|_| site.is_check).map(PathBuf::from);
@@ -127,6 +134,7 @@ impl<'a> Workspace<'a> {
             site,
             runner,
             program,
+            executable,
             reader: reader.into(),
             survey,
             listing,
@@ -144,7 +152,7 @@ impl<'a> Workspace<'a> {
         let variables: BTreeMap<_, _> =
             std::env::vars_os().filter(|(name, _)| name.as_encoded_bytes().starts_with(b"TF_VAR_")).collect();
         let surroundings = (&self.site.account.values, self.site.roots.borrow());
-        files::digest(&(&self.listing, self.stack, variables, &self.program, &self.runner.endpoint, surroundings))
+        files::digest(&(&self.listing, self.stack, variables, &self.executable, &self.runner.endpoint, surroundings))
     }
 
     /// The user's name for a file, which may be a copy, or relative to the root module.
@@ -186,7 +194,7 @@ impl<'a> Workspace<'a> {
         let modules = self.survey.modules.iter();
         let requirements: Vec<_> =
             modules.map(|(folder, module)| (folder, &module.requirements, &module.providers)).collect();
-        let digest = files::digest(&(requirements, &lock, &self.program, self.stack));
+        let digest = files::digest(&(requirements, &lock, &self.executable, self.stack));
         let marker = self.root.join(".terraform/drydock-installed");
         let is_installed = self.keep_downloads()?
             && files::read_optional(&marker)?.as_ref() == Some(&digest)
@@ -211,7 +219,7 @@ impl<'a> Workspace<'a> {
             files::write(&completed_lock, &self.checked_lock()?)?;
             files::write(&marker, &digest)?;
         }
-        let mut command = self.runner.command(&self.program, &self.root, Purpose::Terraform);
+        let mut command = self.runner.command(&self.executable, &self.root, Purpose::Terraform);
         command.args([verb, "-no-color"]).args(self.variable_options());
         Ok(Prepared {
             command,
@@ -224,7 +232,7 @@ impl<'a> Workspace<'a> {
 
     /// Version managers choose by `required_version`, so this is asked before the copy is edited. The command reads no backend.
     async fn version(&self) -> Result<Option<String>, Failure> {
-        let mut command = self.runner.command(&self.program, &self.root, Purpose::Terraform);
+        let mut command = self.runner.command(&self.executable, &self.root, Purpose::Terraform);
         let output = self.runner.run(command.args(["version", "-json"]), |_| {}).await?.last_lines;
         // Warnings and a version manager's messages may surround the document.
         let documents =
@@ -288,7 +296,7 @@ impl<'a> Workspace<'a> {
             ANNOUNCEMENT.call_once(|| screen.note(LOGINS_NOTE));
         }
         let purpose = if has_logins { Purpose::Download } else { Purpose::AnonymousDownload };
-        let mut command = self.runner.command(&self.program, &self.root, purpose);
+        let mut command = self.runner.command(&self.executable, &self.root, purpose);
         command.args(arguments).arg("-no-color").env("TF_PLUGIN_CACHE_DIR", &self.provider_cache);
         if !self.survey.root.join(LOCK_FILE).exists() {
             // Terraform otherwise uses the cache only for providers whose checksums it has.

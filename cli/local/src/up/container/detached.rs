@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use drydock_client::failure::Failure;
 use drydock_client::local_cluster::AWS_PORT_DEFAULT;
 use drydock_client::output::reminder::{Reminder, waiting_for};
-use tokio::process::Command;
+use drydock_client::programs::{self, Purpose};
 
 use super::front::LABEL_INNER;
 use super::launcher::{self, LABEL_IMAGE, LABEL_VOLUME};
@@ -27,7 +27,8 @@ const DETACHED: [&str; 7] =
 
 /// Runs `docker`, and returns its output.
 async fn docker(words: &[&str]) -> Result<String, Failure> {
-    let running = Command::new("docker").args(words).stdin(Stdio::null()).kill_on_drop(true).output();
+    let running =
+        programs::async_command("docker", Purpose::Docker).args(words).stdin(Stdio::null()).kill_on_drop(true).output();
     let title = format!("`docker {}`", words.join(" "));
     let finished = tokio::time::timeout(COMMAND_MAX, running).await;
     let finished = finished.map_err(|_| Failure::Wait(format!("{title} timed out")))?;
@@ -173,7 +174,7 @@ pub(in crate::up) async fn start(
 /// The lines of both of a container's streams, until the container exits or the returned process is dropped.
 fn follow_log(id: &str) -> std::io::Result<(tokio::process::Child, tokio::sync::mpsc::Receiver<Vec<u8>>)> {
     let (reader, writer) = std::io::pipe()?;
-    let mut command = Command::new("docker");
+    let mut command = programs::async_command("docker", Purpose::Docker);
     command.args(["logs", "--follow", id]).stdout(writer.try_clone()?).stderr(writer).kill_on_drop(true);
     let (sender, lines) = tokio::sync::mpsc::channel(1);
     std::thread::spawn(move || {

@@ -1,8 +1,9 @@
 //! Finds the image of this version of Drydock: one that was built or loaded here, or else the one that the release has published.
 
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 
 use drydock_client::failure::Failure;
+use drydock_client::programs::{self, Purpose};
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 /// The name that the manual gives a local build, and that the packaged image has. It also stands for "this version's image".
@@ -26,7 +27,7 @@ pub fn resolve(wanted: &str) -> Result<String, Failure> {
     if wanted != LOCAL {
         return Ok(wanted.to_owned());
     }
-    let mut inspection = Command::new("docker");
+    let mut inspection = programs::command("docker", Purpose::Docker);
     inspection.args(["image", "inspect", LOCAL]).stdout(Stdio::null()).stderr(Stdio::null());
     let is_here = inspection.status().map_err(super::launcher::missing())?.success();
     // A name without a registry must not be pulled, because anybody may have it on Docker Hub.

@@ -9,6 +9,7 @@ use std::process::Command;
 
 use drydock_client::failure::Failure;
 use drydock_client::local_cluster::AWS_PORT_DEFAULT;
+use drydock_client::programs::{self, Purpose};
 use drydock_node_agent::runtime::docker::login_relay;
 
 use super::{images, logins, socket};
@@ -52,7 +53,7 @@ pub(super) async fn command(
     options: &[&str],
 ) -> Result<Command, Failure> {
     let image = &images::resolve(image)?;
-    let mut command = Command::new("docker");
+    let mut command = programs::command("docker", Purpose::Docker);
     let volume = volume_name(arguments.data_dir.as_deref())?;
     command.args(["run", "--stop-timeout", "40", "--label", &format!("{LABEL_VOLUME}={volume}")]);
     command.args(options).args(mounts(&volume).await);
@@ -74,7 +75,10 @@ pub(super) async fn command(
     command.args(["--", image]).args(without_own_options(words.iter().cloned()));
     // An existing volume keeps its labels. If this fails for another reason, `docker run` says why.
     let label = format!("{LABEL_IMAGE}={image}");
-    Command::new("docker").args(["volume", "create", "--label", &label, &volume]).output().map_err(missing())?;
+    programs::command("docker", Purpose::Docker)
+        .args(["volume", "create", "--label", &label, &volume])
+        .output()
+        .map_err(missing())?;
     Ok(command)
 }
 

@@ -5,9 +5,9 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use drydock_client::failure::Failure;
+use drydock_client::programs::{self, Purpose};
 use drydock_node_agent::runtime::docker::{login_relay, user};
 use tokio::io::BufReader;
-use tokio::process::Command;
 
 use super::detached::Volume;
 
@@ -18,7 +18,7 @@ const CONTAINER_POLL: Duration = Duration::from_millis(200);
 /// Starts [`supply`] in a process of its own, because this one becomes `docker run` or exits.
 pub(super) fn start_supplier(volume: &str) -> Result<(), Failure> {
     let program = std::env::current_exe().map_err(Failure::system("can't find this program's own file"))?;
-    let mut command = std::process::Command::new(program);
+    let mut command = programs::command(program, Purpose::Own);
     command.args(["supply-logins", volume, &std::process::id().to_string()]).current_dir("/");
     command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
     command.spawn().map(drop).map_err(Failure::system("can't start the process that passes on your Docker logins"))
@@ -40,7 +40,7 @@ pub async fn supply(volume: String, starter: u32) -> Result<(), Failure> {
             None => return Ok(()),
         }
     };
-    let mut command = Command::new("docker");
+    let mut command = programs::async_command("docker", Purpose::Docker);
     command.args(["exec", "--interactive", &container, PROGRAM, "relay-logins"]);
     let relay = command.stdin(Stdio::piped()).stdout(Stdio::piped()).kill_on_drop(true).spawn();
     let mut relay = relay.map_err(Failure::system("can't run `docker exec`"))?;

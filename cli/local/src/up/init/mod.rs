@@ -13,6 +13,7 @@ use std::time::Duration;
 use drydock_client::client::{Client, Kind};
 use drydock_client::failure::Failure;
 use drydock_client::output::reminder::Reminder;
+use drydock_client::programs::{self, Purpose};
 use drydock_proto::ssm::{GetParameterRequest, ParameterType, PutParameterRequest};
 pub(crate) use folder::Folder;
 use folder::{Action, Step};
@@ -101,8 +102,13 @@ impl Target<'_> {
             }
             Action::Run { interpreter } => interpreter.iter().map(OsString::from).collect(),
         };
-        words.push(folder.path.join(&step.file_name).into());
-        let mut command = Command::new(&words[0]);
+        let file = folder.path.join(&step.file_name);
+        words.push(file.clone().into());
+        let mut command = programs::async_command(&words[0], Purpose::Script);
+        if matches!(step.action, Action::Run { .. }) {
+            let script = std::fs::read(&file).map_err(Failure::system(format!("can't read {}", file.display())))?;
+            command.envs(programs::named_in(&String::from_utf8_lossy(&script)));
+        }
         command.args(&words[1..]).current_dir(&folder.path).stdin(Stdio::null()).process_group(0);
         command.env("PATH", search_path()?);
         self.set_client_variables(&mut command)?;

@@ -8,6 +8,7 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use drydock_client::failure::Failure;
+use drydock_client::programs::{self, Purpose};
 use serde_json::{Value, json};
 
 use crate::compose::Source;
@@ -42,8 +43,8 @@ struct Output {
 impl<'a> Compose<'a> {
     pub(super) fn find(source: &'a Source, project_folder: &'a Path) -> Result<Self, Failure> {
         for (program, first_arguments) in PROGRAMS {
-            let version =
-                run(Command::new(program).args(first_arguments).args(["version", "--short"]).stdin(Stdio::null()));
+            let mut command = programs::command(program, Purpose::Compose);
+            let version = run(command.args(first_arguments).args(["version", "--short"]).stdin(Stdio::null()));
             if let Ok(Output { is_success: true, stdout, .. }) = version {
                 return Ok(Self {
                     program,
@@ -88,7 +89,12 @@ impl<'a> Compose<'a> {
     }
 
     fn command(&self) -> Command {
-        let mut command = Command::new(self.program);
+        let mut command = programs::command(self.program, Purpose::Compose);
+        // Compose itself reports a file that is missing.
+        let files = super::sources::all(self.source, self.project_folder).into_iter().filter(|file| file.is_file());
+        for text in files.filter_map(|file| std::fs::read(file).ok()) {
+            command.envs(programs::named_in(&drydock_model::text_file::decode(&text).unwrap_or_default()));
+        }
         // Many Compose files mount `${PWD}`.
         command.args(self.first_arguments).current_dir(&self.source.folder).env("PWD", &self.source.folder);
         for file in &self.source.env_files {

@@ -1,4 +1,5 @@
-//! The files that Compose reads for a project, which its output doesn't name. A file that is missed here is merely not watched.
+//! The files that Compose reads for a project, which its output doesn't name. A file that is missed here isn't watched,
+//! and gets none of the user's variables by naming them.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

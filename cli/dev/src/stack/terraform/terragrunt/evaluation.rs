@@ -6,6 +6,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
 use drydock_client::failure::Failure;
+use drydock_client::programs::Purpose;
 use drydock_commands::stack::source::{read, wrong};
 use drydock_surroundings::{Invention, Need, plain_value};
 use serde::Deserialize;
@@ -14,10 +15,10 @@ use serde_json::Value;
 use super::rewrite::{self, EDITED_FILE, EMPTY_UNIT, Gap, MARKS_FOLDER, OUTPUTS_FILE, Setting, VALUES_FILE};
 use super::tree::{Entry, RESULT_FILE, Tree};
 use super::{Folders, UNIT_FILE};
-use crate::stack::Site;
-use crate::stack::environment::{Purpose, find_program};
+use crate::stack::environment::find_program;
 use crate::stack::files::{self, cannot};
 use crate::stack::tool::Runner;
+use crate::stack::{Site, shims};
 
 /// The search for configuration files fails in a repository with more folders.
 const FOLDERS_MAX: usize = 100_000;
@@ -114,6 +115,7 @@ impl<'a> Evaluator<'a> {
         let program = find_program("terragrunt").ok_or_else(|| {
             Failure::Other("the stack needs the command `terragrunt`, which isn't in PATH".to_owned())
         })?;
+        let program = shims::resolve(&program, &folders.unit, runner).await?;
         let paths = configuration_files(&folders.repository, &[&runner.folder, &site.cache_folder])?;
         // A file that can't be read stays unedited, so no unit can load it.
         let mut texts: BTreeMap<_, _> =

@@ -3,16 +3,17 @@
 use std::path::{Component, Path, PathBuf};
 
 use drydock_client::failure::Failure;
+use drydock_client::programs::Purpose;
 use drydock_commands::stack::source::wrong;
 use serde_json::{Value, json};
 
 use super::{Folders, UNIT_FILE};
-use crate::stack::Site;
-use crate::stack::environment::{Purpose, find_program};
+use crate::stack::environment::find_program;
 use crate::stack::files::{self, cannot};
 use crate::stack::progress::Progress;
 use crate::stack::terraform::report;
 use crate::stack::tool::Runner;
+use crate::stack::{Site, shims};
 
 /// The name of the call by which Terraform downloads the source.
 const CALL: &str = "source";
@@ -99,6 +100,7 @@ impl Source {
         let program = ["terraform", "tofu"].into_iter().find_map(find_program).ok_or_else(|| {
             Failure::Other("the stack needs the command `terraform` or `tofu`, which isn't in PATH".to_owned())
         })?;
+        let program = shims::resolve(&program, &folders.unit, runner).await?;
         let has_logins = !site.outside.withholds_terraform_logins;
         let (purpose, logins) = if has_logins {
             (Purpose::Download, ", which may use your logins")
