@@ -150,7 +150,7 @@ const TABLE: &[Row] = &[
     Row {
         krate: "drydock-words",
         ours: &["drydock-model"],
-        others: Some(&["prost-types", "serde_json", "strsim"]),
+        others: Some(&["base64", "prost-types", "serde_json", "strsim"]),
         never: OUTSIDE,
     },
     Row {
