@@ -11,6 +11,7 @@ use drydock_controller_hooks::{like_aws, restrictions};
 use drydock_kit::Origin;
 use drydock_kit::proto::recorded;
 use drydock_model::error::AwsError;
+use drydock_proto::elasticloadbalancingv2::DescribeRulesOutput;
 use drydock_requests::{Request, Response, references, ssm};
 
 use crate::core::Core;
@@ -129,7 +130,7 @@ impl Core {
     }
 }
 
-/// Hides the credentials that the caller may not see in a table's response.
+/// Hides the credentials that the caller may not see.
 fn masked(mut response: Response, request: &Request, caller: &Caller) -> Result<Response, AwsError> {
     let user = if let Rights::User(user) = &caller.rights { Some(&**user) } else { None };
     if let Some(answer) = response.message_mut::<recorded::Answer>()
@@ -139,6 +140,10 @@ fn masked(mut response: Response, request: &Request, caller: &Caller) -> Result<
             serde_json::from_str(&answer.json).map_err(|error| AwsError::client(Origin::Machine, error.to_string()))?;
         masks::mask(&mut fields);
         answer.json = fields.to_string();
+    } else if let Some(described) = response.message_mut::<DescribeRulesOutput>()
+        && masks::is_masked(request.name(), user)
+    {
+        described.rules.iter_mut().for_each(masks::mask_rule);
     }
     Ok(response)
 }

@@ -1,10 +1,12 @@
 //! Readers don't see the credentials that are part of resources' configuration.
 
-use anyhow::Result;
-use drydock_client::login::Login;
+use anyhow::{Context as _, Result};
+use drydock_client::login::{self, Login};
 use drydock_kit::proto::recorded::{Answer, ReadResourceRequest};
+use drydock_tests::aws_port::call_query;
 use drydock_tests::closed::Caller;
 use drydock_tests::cluster::{Cluster, Options};
+use drydock_tests::process::Run;
 use prost::Message as _;
 use serde_json::{Value, json};
 
@@ -21,12 +23,45 @@ async fn call(caller: &Caller, service: &str, operation: &str, request: &Value) 
     Ok(Answer::decode(&response[..])?.json.parse()?)
 }
 
+fn add_header_rule(cluster: &Cluster) -> Result<()> {
+    let create = |form: &str| -> Result<String> {
+        let form = format!("Version=2015-12-01&Action={form}");
+        let body = call_query(&cluster.controllers[0].aws_address, "elasticloadbalancing", &form)?.body;
+        let mut arns = body.split(['<', '>']).filter(|text| text.starts_with("arn:"));
+        Ok(arns
+            .find(|arn| !arn.contains(":loadbalancer/") || form.contains("CreateLoadBalancer"))
+            .with_context(|| body.clone())?
+            .to_owned())
+    };
+    let action =
+        |list: &str| format!("{list}.member.1.Type=fixed-response&{list}.member.1.FixedResponseConfig.StatusCode=200");
+    let balancer = create("CreateLoadBalancer&Name=web&Subnets.member.1=subnet-1&Subnets.member.2=subnet-2")?;
+    let listener = create(&format!(
+        "CreateListener&LoadBalancerArn={balancer}&Protocol=HTTP&Port=80&{}",
+        action("DefaultActions")
+    ))?;
+    let header = "Conditions.member.1.HttpHeaderConfig";
+    let condition = format!(
+        "Conditions.member.1.Field=http-header&{header}.HttpHeaderName=X-Verify&{header}.Values.member.1={SECRET}"
+    );
+    create(&format!("CreateRule&ListenerArn={listener}&Priority=1&{condition}&{}", action("Actions"))).map(drop)
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn readers_see_no_credentials_and_operators_see_what_terraform_compares() -> Result<()> {
     let mut cluster = Cluster::start(Options { controllers: 1, instances: 0, ..Options::default() }).await?;
+    add_header_rule(&cluster)?;
     cluster.close().await?;
     let user = |role: &str| {
-        Caller::new(&cluster.controllers[0].api_address, Login::read(&cluster.user(role, &format!("--role {role}"))?)?)
+        let file = cluster.user(role, &format!("--role {role}"))?;
+        let mut rules = cluster.client(&["listener", "rules", "web:80", "--output", "json"]);
+        let rules = Run::of(rules.env(login::VARIABLE, &file))?.ok()?;
+        assert_eq!(
+            [SECRET, "****"].map(|text| rules.contains(text)),
+            [role == "operator", role == "reader"],
+            "{rules}"
+        );
+        Caller::new(&cluster.controllers[0].api_address, Login::read(&file)?)
     };
     let operator = user("operator")?;
     let reader = user("reader")?;

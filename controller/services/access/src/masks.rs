@@ -3,6 +3,7 @@
 //! Operators get the values that AWS would return, because Terraform replaces a resource whose fields differ from its configuration.
 
 use drydock_proto::control::User;
+use drydock_proto::elasticloadbalancingv2::Rule;
 use serde_json::Value;
 
 use crate::roles::Role;
@@ -32,15 +33,41 @@ pub fn mask(response: &mut Value) {
         Value::Object(fields) => {
             // In the `auth` of a build's source, the resource of any other type is an ARN.
             let is_oauth = fields.get("type").is_some_and(|kind| kind == "OAUTH");
+            let path = fields.get("PropertyPath").and_then(Value::as_str).unwrap_or_default();
+            let is_secret_drift = path.contains("/HttpHeaderConfig/") && !path.ends_with("/HttpHeaderName");
             for (name, value) in fields {
-                if SECRET_FIELDS.contains(&name.as_str()) || (is_oauth && name == "resource") {
+                let is_secret = SECRET_FIELDS.contains(&name.as_str())
+                    || (is_oauth && name == "resource")
+                    || (is_secret_drift && name == "ActualValue");
+                if is_secret {
                     *value = MASK.into();
+                } else if name == "HttpHeaderConfig" {
+                    let lists = value.as_object_mut().into_iter().flat_map(|config| config.values_mut());
+                    lists.filter_map(Value::as_array_mut).for_each(|values| values.fill(MASK.into()));
+                } else if let Some(mut actual) = actual_properties(name, value) {
+                    mask(&mut actual);
+                    *value = actual.to_string().into();
                 } else {
                     mask(value);
                 }
             }
         }
         _ => {}
+    }
+}
+
+/// The drift of a stack's resource has its actual properties as JSON in a text.
+fn actual_properties(name: &str, value: &Value) -> Option<Value> {
+    let text = value
+        .as_str()
+        .filter(|text| ["ActualProperties", "ActualValue"].contains(&name) && text.starts_with(['{', '[']))?;
+    text.parse().ok()
+}
+
+/// Replaces the values of a listener rule's header conditions. They are usually the secret by which CloudFront proves itself to an origin.
+pub fn mask_rule(rule: &mut Rule) {
+    for header in rule.conditions.iter_mut().filter_map(|condition| condition.http_header_config.as_mut()) {
+        header.values.iter_mut().chain(&mut header.regex_values).for_each(|value| MASK.clone_into(value));
     }
 }
 

@@ -116,6 +116,8 @@ fn credentials_are_hidden_from_users_below_operators() {
         json!([
             format!("https://ann:{secret}@host/a"), format!("http://{secret}@host"), "https://host/a@b", { "OAuthToken": secret },
             { "type": "OAUTH", "resource": secret }, { "type": "CODECONNECTIONS", "resource": "arn" },
+            { "PropertyPath": "/Conditions/0/HttpHeaderConfig/Values/1", "ActualValue": secret },
+            { "ActualProperties": json!({ "HttpHeaderConfig": { "HttpHeaderName": "X-Verify", "Values": [secret] } }).to_string() },
         ])
     };
     let mut masked = response("secret");
