@@ -7,6 +7,7 @@
 //! - `access` identifies and authorizes callers, and keeps the audit trail.
 //! - The crate `drydock-controller-hooks` has the impure part of each service beside ECS, behind one trait.
 //! - `control` has Drydock's own operations.
+//! - `keys` gets the cluster's key for secrets, and encrypts the disk and backups with it.
 //! - `leader` is everything that only the leader does, as one object that owns its tasks.
 //! - `membership` connects the controllers, and changes who they are.
 //! - `replica` puts the state behind consensus, and publishes immutable versions to readers.
@@ -20,6 +21,7 @@ mod blobs;
 pub mod config;
 mod control;
 mod core;
+mod keys;
 mod leader;
 pub mod limits;
 mod membership;

@@ -58,11 +58,6 @@ impl Vault {
 }
 
 impl Keyring for Vault {
-    // Every simulated controller has a key, although the others may not know it yet.
-    fn has_key(&self) -> bool {
-        true
-    }
-
     fn seal(&self, _: &str, _: u128, value: &[u8]) -> Result<Sealed, AwsError> {
         Ok(Sealed::new([&[self.key()?], value].concat()))
     }

@@ -4,7 +4,8 @@ use std::io::{self, BufReader, PipeWriter, Write as _};
 use std::thread::JoinHandle;
 
 use drydock_client::failure::Failure;
-use drydock_controller::recovery::{Backup, RecoveryError};
+use drydock_controller::recovery::{Backup, FileKey, RecoveryError};
+use drydock_proto::control::BackupHeader;
 use drydock_state::ImportError;
 
 /// What is known of a backup that wasn't found to be damaged.
@@ -17,13 +18,21 @@ pub(super) enum Verdict {
 
 pub(super) struct Verifier {
     input: PipeWriter,
-    reading: JoinHandle<Result<(), RecoveryError>>,
+    reading: JoinHandle<Result<(BackupHeader, Verdict), RecoveryError>>,
 }
 
 impl Verifier {
-    pub(super) fn start() -> io::Result<Self> {
+    /// `key` is absent if an earlier release makes the backup.
+    pub(super) fn start(key: Option<FileKey>) -> io::Result<Self> {
         let (output, input) = io::pipe()?;
-        let reading = std::thread::Builder::new().spawn(|| Backup::open(BufReader::new(output))?.verify())?;
+        let reading = std::thread::Builder::new().spawn(move || {
+            let backup = Backup::open(Box::new(BufReader::new(output)))?.decrypted(key.as_ref())?;
+            let header = backup.header.clone();
+            match backup.verify() {
+                Err(RecoveryError::State(ImportError::Format { .. })) => Ok((header, Verdict::TooNew)),
+                verified => verified.map(|()| (header, Verdict::Restorable)),
+            }
+        })?;
         Ok(Self { input, reading })
     }
 
@@ -34,11 +43,10 @@ impl Verifier {
     }
 
     /// Blocks until everything is read.
-    pub(super) fn finish(self) -> Result<Verdict, Failure> {
+    pub(super) fn finish(self) -> Result<(BackupHeader, Verdict), Failure> {
         drop(self.input);
         match self.reading.join() {
-            Ok(Ok(())) => Ok(Verdict::Restorable),
-            Ok(Err(RecoveryError::State(ImportError::Format { .. }))) => Ok(Verdict::TooNew),
+            Ok(Ok(verified)) => Ok(verified),
             Ok(Err(error)) => {
                 Err(Failure::Other(format!("the verification has failed, so no backup was made: {error}")))
             }

@@ -51,7 +51,7 @@ pub enum Verb {
     },
     /// Enables this release's new features now instead of at their first use. Afterwards, no controller can return to the previous release.
     FinishUpgrade,
-    /// Writes the whole state, with objects and image layers, to a file while the cluster runs. The key for secrets isn't included.
+    /// Writes the whole state, with objects and image layers, to a file while the cluster runs. The file is encrypted with the key for secrets, which isn't included.
     Backup {
         /// The file, which only its owner can read; `-` is stdout.
         #[arg(value_name = "FILE")]
@@ -67,6 +67,9 @@ pub enum Verb {
         /// The data folder. Its controller must be stopped.
         #[arg(long, value_name = "FOLDER")]
         data_dir: PathBuf,
+        /// A file with the key for secrets [default: where the controller last had it].
+        #[arg(long, value_name = "FILE")]
+        secrets_key: Option<PathBuf>,
         /// Performs the recovery. Without this option, the command only describes the folder's contents.
         #[arg(long)]
         force: bool,
@@ -107,7 +110,9 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
         }
         Verb::Backup { file, no_blobs } => recovery::backup(context, &file, !no_blobs).await,
         Verb::Restore(arguments) => recovery::restore(context, &arguments),
-        Verb::Recover { data_dir, force } => recovery::recover(context, &data_dir, force),
+        Verb::Recover { data_dir, secrets_key, force } => {
+            recovery::recover(context, &data_dir, secrets_key.as_deref(), force)
+        }
     }
 }
 

@@ -12,8 +12,8 @@ use drydock_client::failure::Failure;
 use drydock_client::output;
 use drydock_client::output::reminder::Reminder;
 use drydock_client::output::words;
-use drydock_controller::recovery::{Backup, Findings, RecoveryError, Remains, keys_of};
-use drydock_proto::control::{BackupHeader, BackupRequest};
+use drydock_controller::recovery::{Backup, Findings, RecoveryError, Remains, Restored};
+use drydock_proto::control::{BackupHeader, BackupPart, BackupRequest};
 use serde::Serialize;
 
 use super::backup_verifier::{Verdict, Verifier};
@@ -28,7 +28,7 @@ pub struct RestoreArguments {
     /// An empty data folder for the new cluster's only controller.
     #[arg(long, value_name = "FOLDER")]
     data_dir: PathBuf,
-    /// A file with the controller's key for secrets. The backup is refused if it needs a different key.
+    /// A file with the key for secrets that the backup is encrypted with [default: secrets.key in the data folder, or beside it].
     #[arg(long, value_name = "FILE")]
     secrets_key: Option<PathBuf>,
     /// The storage engine for the raft log [default: raft-engine].
@@ -53,7 +53,7 @@ impl Sink {
         let mut beside = path.as_os_str().to_owned();
         beside.push(".part");
         let beside = PathBuf::from(beside);
-        // What isn't a secret is in it as it is: environments, parameters' names.
+        // Controllers of earlier releases send it in plain text.
         let file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&beside);
         let file = file.map_err(Failure::system(format!("can't write {}", beside.display())))?;
         Ok(Self::File { file, beside, path: path.to_owned() })
@@ -93,36 +93,38 @@ pub async fn backup(context: &Context, path: &Path, include_blobs: bool) -> Resu
     let call = async |mut control: ControlApi, request| control.backup(request).await;
     let mut parts = context.client.open(Kind::Read, BackupRequest { include_blobs }, call).await?;
     let cut = |why: &str| Failure::Unavailable(format!("the backup was cut off, and isn't kept: {why}"));
+    let mut next_part = async || -> Result<BackupPart, Failure> {
+        match parts.message().await {
+            Ok(part) => part.ok_or_else(|| cut("the controller stops")),
+            Err(status) if status.code() == tonic::Code::Unavailable => Err(cut(status.message())),
+            Err(status) => Err(refused(&status)),
+        }
+    };
     let mut sink = Sink::open(path)?;
-    let mut verifier = Verifier::start().map_err(Failure::system("can't verify the backup".to_owned()))?;
-    let (mut header, mut bytes) = (None, 0);
     let reminder = Reminder::start("the backup");
-    let missing = loop {
-        let part = match parts.message().await {
-            Ok(Some(part)) if part.last => break part.missing_blobs,
-            Ok(Some(part)) => part,
-            Ok(None) => return Err(cut("the controller stops")),
-            Err(status) if status.code() == tonic::Code::Unavailable => return Err(cut(status.message())),
-            Err(status) => return Err(refused(&status)),
-        };
+    let (mut part, mut bytes) = (next_part().await?, 0);
+    let verifier = Verifier::start(part.file_key[..].try_into().ok());
+    let mut verifier = verifier.map_err(Failure::system("can't verify the backup".to_owned()))?;
+    while !part.last {
         bytes += part.data.len();
         reminder.update(format!("the rest of the backup, after {} MiB", bytes >> 20));
-        header = header.or_else(|| Backup::open(&part.data[..]).ok().map(|backup| backup.header));
         // The connection must be answered while a slow disk or pipe is waited for.
         let put = tokio::task::spawn_blocking(move || {
             verifier.feed(&part.data);
             sink.put(&part.data).map(|()| (sink, verifier))
         });
         (sink, verifier) = put.await.map_err(|error| Failure::Other(error.to_string()))??;
-    };
+        part = next_part().await?;
+    }
+    let missing = part.missing_blobs;
     // An earlier backup of the same name is replaced only by one that can be restored.
-    if verifier.finish()? == Verdict::TooNew {
+    let (header, verdict) = verifier.finish()?;
+    if verdict == Verdict::TooNew {
         context
             .screen
             .note("warning: the backup wasn't verified, because the controller has a later release than this command.");
     }
     sink.finish()?;
-    let header = header.unwrap_or_default();
     let blobs = match header.blobs {
         Some(0) => String::new(),
         Some(count) if include_blobs => format!(" and {}", blobs(count.saturating_sub(missing))),
@@ -171,10 +173,20 @@ fn note_missing_blobs(context: &Context, folder: &Path, missing: usize) {
 }
 
 fn contents(header: &BackupHeader, blobs: &str) -> String {
-    let keys = match &header.secrets_keys[..] {
-        [] => String::new(),
-        keys => format!("; without the key for secrets {} its parameters and secrets can't be read", keys.join(", ")),
-    };
+    let own = header.encryption.as_ref().map(|encryption| &encryption.key);
+    let others: Vec<&str> = header.secrets_keys.iter().filter(|id| Some(*id) != own).map(String::as_str).collect();
+    let mut keys = header.encryption.as_ref().map_or_else(
+        || ". It isn't encrypted, because the controller has an earlier release".to_owned(),
+        |encryption| {
+            format!(
+                ". It is encrypted, and only the key for secrets {} restores it. Keep a copy of {} on {}, apart from the backup",
+                encryption.key, encryption.key_file, encryption.controller
+            )
+        },
+    );
+    if !others.is_empty() {
+        keys += &format!(". Its parameters and secrets need the key for secrets {}", others.join(", "));
+    }
     format!("with everything up to entry {} of the log{blobs}{keys}", header.index)
 }
 
@@ -195,24 +207,19 @@ pub fn restore(context: &Context, arguments: &RestoreArguments) -> Result<(), Fa
         RecoveryError::Archive(_) | RecoveryError::Content(_) | RecoveryError::State(_) => {
             Failure::Other(format!("{}: {error}", file.display()))
         }
+        RecoveryError::KeyFile(_) => Failure::Usage(error.to_string()),
         _ => Failure::Other(error.to_string()),
     };
     let backup = Backup::open(input).map_err(failed)?;
-    let header = backup.header.clone();
-    if let Some(key) = secrets_key {
-        let has = keys_of(key).map_err(|error| Failure::Usage(error.to_string()))?;
-        if let Some(missing) = header.secrets_keys.iter().find(|id| !has.contains(id)) {
-            let (has, key) = (has.join(", "), key.display());
-            return Err(Failure::Other(format!("the backup needs the key for secrets {missing}, and {key} has {has}")));
-        }
-    }
-    let missing = backup.restore(data_dir, log_store.unwrap_or(LogStore::RaftEngine).into()).map_err(failed)?;
-    note_missing_blobs(context, data_dir, missing);
+    let restored = backup.restore(data_dir, secrets_key.as_deref(), log_store.unwrap_or(LogStore::RaftEngine).into());
+    let Restored { header, missing_blobs, key_file } = restored.map_err(failed)?;
+    note_missing_blobs(context, data_dir, missing_blobs);
     note_omitted_data(context, &header);
     context.screen.answer_line(&header, || {
         let made = header.made_at.as_ref().map(ToString::to_string).unwrap_or_default();
-        let key = match (&header.secrets_keys[..], secrets_key) {
-            ([], _) | (_, Some(_)) => String::new(),
+        let key = match (&header.secrets_keys[..], key_file) {
+            (_, Some(file)) => format!(", with the key for secrets in {}", file.display()),
+            ([], None) => String::new(),
             (keys, None) => format!(", with the key for secrets {}", keys.join(", ")),
         };
         format!(
@@ -246,10 +253,10 @@ struct Recovered {
 ///
 /// # Errors
 /// A controller runs on it, there is nothing in it, or it is damaged; or nobody said that it shall be done.
-pub fn recover(context: &Context, folder: &Path, force: bool) -> Result<(), Failure> {
+pub fn recover(context: &Context, folder: &Path, key_file: Option<&Path>, force: bool) -> Result<(), Failure> {
     let _reminder = Reminder::start("the controller's folder to be read");
     let failed = |error: RecoveryError| Failure::Other(error.to_string());
-    let remains = Remains::read(folder).map_err(failed)?;
+    let remains = Remains::read(folder, key_file).map_err(failed)?;
     let Findings { name, others, index, last_write, secrets_keys, missing_blobs } = remains.findings();
     // One that was restored has its name from its first start on.
     let name = if name.is_empty() { "a controller that has never started".to_owned() } else { name };

@@ -84,6 +84,7 @@ fn start(folder: &Path, store: StoreKind) -> Vec<(Node, Handle<u64>)> {
             config: Config::default(),
             seed: id,
             on_sync: drydock_consensus::OnSync::default(),
+            cipher: drydock_consensus::Cipher::default(),
         };
         let fatal = |error| panic!("{error}");
         let (node, handle) = Node::start(options, Counter(0), Links(board.clone()), fatal).unwrap();

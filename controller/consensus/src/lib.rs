@@ -9,6 +9,7 @@
 //!   `handle(input)`, `ready() -> Work`, `persisted()`. The simulator runs it as it is.
 //! - [`log_store`]: the log and hard state on disk (raft-engine by default, sled as the other, memory for tests).
 //! - [`snapshot`]: snapshot files of checksummed chunks.
+//! - [`cipher`]: the encryption of both on the disk.
 //! - [`node`]: one OS thread that carries out what the core asks for.
 //! - [`offline`]: what is done to a data folder while no replica runs on it.
 //!
@@ -18,6 +19,7 @@
 //! - An entry is never skipped: what cannot be applied halts the replica ([`Halt`]).
 //! - Only a leader appends proposals; raft's silent forwarding is never used.
 
+pub mod cipher;
 pub mod config;
 pub mod core;
 pub mod error;
@@ -30,6 +32,7 @@ mod record;
 pub mod snapshot;
 pub mod state_machine;
 
+pub use cipher::Cipher;
 pub use config::Config;
 pub use error::{ConfError, Fatal, ProposeError, ReadError, TransferError};
 pub use log_store::{Identity, LogStore, StoreError, StoreKind};

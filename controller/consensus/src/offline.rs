@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use protobuf::Message as _;
 use raft::eraftpb::{ConfChange, Entry, EntryType};
 
+use crate::cipher::Cipher;
 use crate::core::restore;
 use crate::error::Fatal;
 use crate::log_store::anchor::{Anchor, Contents, FolderLock, sync_folder};
@@ -42,6 +43,7 @@ pub struct Remains<S> {
     kind: StoreKind,
     folder: PathBuf,
     store: Box<dyn LogStore>,
+    cipher: Cipher,
 }
 
 impl<S> std::fmt::Debug for Remains<S> {
@@ -70,18 +72,22 @@ pub struct Founder {
 ///
 /// # Errors
 /// A replica runs on it, or it is damaged.
-pub fn read<S: StateMachine>(folder: &Path, mut state_machine: S) -> Result<Option<Remains<S>>, Fatal> {
+pub fn read<S: StateMachine>(
+    folder: &Path,
+    cipher: &Cipher,
+    mut state_machine: S,
+) -> Result<Option<Remains<S>>, Fatal> {
     if Anchor::peek(folder)?.is_none() {
         return Ok(None);
     }
     take_place(folder)?;
     let Some(Contents { kind, .. }) = Anchor::peek(folder)? else { return Ok(None) };
-    let mut store = log_store::open(kind, folder)?;
+    let mut store = log_store::sealed(log_store::open(kind, folder)?, cipher, folder);
     let Some(boot) = store.load()? else { return Ok(None) };
     let SnapshotMeta { mut index, term, ref membership, .. } = boot.snapshot;
     let mut membership = membership.clone();
     if boot.snapshot.has_file() {
-        let snapshots = SnapshotFolder::open(&folder.join(SNAPSHOTS), boot.identity.fingerprint)?;
+        let snapshots = SnapshotFolder::open(&folder.join(SNAPSHOTS), boot.identity.fingerprint, cipher)?;
         restore(&mut state_machine, &boot.snapshot, &mut snapshots.chunks(&boot.snapshot)?)?;
     }
     while index < boot.last_index {
@@ -93,7 +99,18 @@ pub fn read<S: StateMachine>(folder: &Path, mut state_machine: S) -> Result<Opti
     let term = term.max(boot.hard_state.term);
     let peers = boot.peer_markers.iter().map(|(id, _)| *id).collect();
     let (identity, folder) = (boot.identity, folder.to_owned());
-    Ok(Some(Remains { state_machine, identity, index, term, membership, peers, kind, folder, store }))
+    Ok(Some(Remains {
+        state_machine,
+        identity,
+        index,
+        term,
+        membership,
+        peers,
+        kind,
+        folder,
+        store,
+        cipher: cipher.clone(),
+    }))
 }
 
 fn apply<S: StateMachine>(state_machine: &mut S, members: &mut Membership, entry: &Entry) -> Result<(), Fatal> {
@@ -118,9 +135,9 @@ impl<S: StateMachine> Remains<S> {
     /// # Errors
     /// The disk's error. Before anything of the old folder is moved the new one is complete.
     pub fn recover(self, founder: &Founder) -> Result<PathBuf, Fatal> {
-        let Self { state_machine, folder, store, kind, .. } = self;
+        let Self { state_machine, folder, store, kind, cipher, .. } = self;
         let new = folder.join(NEW);
-        found(&new, kind, founder, state_machine.snapshot().as_mut())?;
+        found(&new, kind, &cipher, founder, state_machine.snapshot().as_mut())?;
         drop(store);
         let aside = take_place(&folder)?;
         aside.ok_or_else(|| StoreError::corrupt(new.display().to_string(), "it is gone").into())
@@ -151,7 +168,13 @@ impl<S> Remains<S> {
 ///
 /// # Errors
 /// The folder holds a replica's data, which stay as they are; or the disk's error.
-pub fn found(folder: &Path, kind: StoreKind, founder: &Founder, state: &mut dyn SnapshotSource) -> Result<(), Fatal> {
+pub fn found(
+    folder: &Path,
+    kind: StoreKind,
+    cipher: &Cipher,
+    founder: &Founder,
+    state: &mut dyn SnapshotSource,
+) -> Result<(), Fatal> {
     let Founder { identity, index, term, context, gone } = founder;
     let membership = Membership::alone(identity.raft_id, context.clone(), gone.iter().copied());
     let membership = membership.map_err(|error| Fatal::Config(error.to_string()))?;
@@ -160,7 +183,7 @@ pub fn found(folder: &Path, kind: StoreKind, founder: &Founder, state: &mut dyn 
         let (found, expected) = (there.identity.raft_id.to_string(), "nobody".to_owned());
         return Err(StoreError::Foreign { path: folder.to_owned(), what: "replica", found, expected }.into());
     }
-    let snapshots = SnapshotFolder::open(&folder.join(SNAPSHOTS), identity.fingerprint)?;
+    let snapshots = SnapshotFolder::open(&folder.join(SNAPSHOTS), identity.fingerprint, cipher)?;
     let meta = snapshots.make(*index, *term, membership, state)?;
     Ok(store.create(identity, &meta)?)
 }

@@ -7,7 +7,7 @@ use std::path::Path;
 use std::sync::mpsc;
 use std::time::Duration;
 
-use crate::common::{Cluster, Nobody, Payloads, Tape, propose, wait_for};
+use crate::common::{Cluster, Nobody, Payloads, Tape, cipher, propose, wait_for};
 use drydock_consensus::offline::{self, Founder, Remains};
 use drydock_consensus::{Config, Identity, Node, NodeOptions, OnSync, Role, Start, StateMachine as _, StoreKind};
 use tempfile::TempDir;
@@ -41,7 +41,7 @@ fn copy(from: &Path, to: &Path) {
 }
 
 fn read(folder: &Path) -> Remains<Tape> {
-    offline::read(folder, Tape { payloads: Payloads::default() }).unwrap().unwrap()
+    offline::read(folder, &cipher(), Tape { payloads: Payloads::default() }).unwrap().unwrap()
 }
 
 fn founder(remains: &Remains<Tape>) -> Founder {
@@ -59,6 +59,7 @@ fn start(folder: &Path, kind: StoreKind) -> Result<(Node, drydock_consensus::Han
         config: Config::default(),
         seed: 1,
         on_sync: OnSync::default(),
+        cipher: cipher(),
     };
     let payloads = Payloads::default();
     let tape = Tape { payloads: payloads.clone() };
@@ -86,7 +87,7 @@ fn one_folder_of_three_becomes_a_cluster_of_one() {
         let (folder, written) = lost(kind);
         let remains = read(folder.path());
         assert_eq!(*remains.state_machine.payloads.lock().unwrap(), written);
-        let error = offline::read(folder.path(), Tape { payloads: Payloads::default() }).unwrap_err();
+        let error = offline::read(folder.path(), &cipher(), Tape { payloads: Payloads::default() }).unwrap_err();
         assert!(error.to_string().contains("in use by another process"), "{error}");
         let founder = founder(&remains);
         let aside = remains.recover(&founder).unwrap();
@@ -108,7 +109,7 @@ fn a_recovery_that_was_cut_short_is_carried_to_its_end() {
         let (old, mut state) = (remains.identity.raft_id, remains.state_machine.snapshot());
         drop(remains);
         let new = folder.join("recovering");
-        offline::found(&new, kind, &founder, state.as_mut()).unwrap();
+        offline::found(&new, kind, &cipher(), &founder, state.as_mut()).unwrap();
         let aside = folder.join(format!("before-recovery-{old}"));
         fs::create_dir(&aside).unwrap();
         let steps = [

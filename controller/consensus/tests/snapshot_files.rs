@@ -6,8 +6,10 @@ use std::fs;
 
 use drydock_consensus::config::SNAPSHOT_CHUNK_BYTES;
 use drydock_consensus::snapshot::SnapshotFolder;
-use drydock_consensus::{Halt, Membership, SnapshotError, SnapshotMeta, SnapshotSource};
+use drydock_consensus::{Cipher, Halt, Membership, SnapshotError, SnapshotMeta, SnapshotSource};
 use tempfile::TempDir;
+
+use crate::common::cipher;
 
 struct Chunks(std::vec::IntoIter<Vec<u8>>);
 
@@ -27,7 +29,7 @@ fn chunks() -> Vec<Vec<u8>> {
 
 fn made() -> (TempDir, SnapshotFolder, SnapshotMeta) {
     let root = TempDir::new().unwrap();
-    let folder = SnapshotFolder::open(root.path(), 0xf1).unwrap();
+    let folder = SnapshotFolder::open(root.path(), 0xf1, &Cipher::default()).unwrap();
     let meta = folder.make(42, 7, members(), &mut Chunks(chunks().into_iter())).unwrap();
     (root, folder, meta)
 }
@@ -78,7 +80,7 @@ fn every_truncation_is_found() {
 #[test]
 fn another_clusters_or_another_snapshots_file_is_refused() {
     let (root, folder, meta) = made();
-    let foreign = SnapshotFolder::open(root.path(), 0xf2).unwrap();
+    let foreign = SnapshotFolder::open(root.path(), 0xf2, &Cipher::default()).unwrap();
     assert!(matches!(read(&foreign, &meta).unwrap_err(), SnapshotError::Corrupt { .. }));
     fs::rename(folder.file(&meta), root.path().join("snap-7-43")).unwrap();
     let other = SnapshotMeta { index: 43, ..meta };
@@ -88,25 +90,48 @@ fn another_clusters_or_another_snapshots_file_is_refused() {
 #[test]
 fn a_state_that_cannot_be_encoded_leaves_no_file() {
     let root = TempDir::new().unwrap();
-    let folder = SnapshotFolder::open(root.path(), 1).unwrap();
+    let folder = SnapshotFolder::open(root.path(), 1, &Cipher::default()).unwrap();
     let too_large = vec![vec![0; SNAPSHOT_CHUNK_BYTES + 1]];
     let error = folder.make(1, 1, members(), &mut Chunks(too_large.into_iter())).unwrap_err();
     assert!(matches!(error, SnapshotError::Encode(_)) && error.is_fatal(), "{error}");
     assert!(!root.path().join("snap-1-1").exists());
-    SnapshotFolder::open(root.path(), 1).unwrap();
+    SnapshotFolder::open(root.path(), 1, &Cipher::default()).unwrap();
     assert_eq!(fs::read_dir(root.path()).unwrap().count(), 0, "the temporary file is removed at the next start");
+}
+
+#[test]
+fn an_encrypted_file_needs_its_key_and_serves_the_same_bytes_as_a_plain_one() {
+    let (_root, plain, expected) = made();
+    let root = TempDir::new().unwrap();
+    let folder = SnapshotFolder::open(root.path(), 0xf1, &cipher()).unwrap();
+    let meta = folder.make(42, 7, members(), &mut Chunks(chunks().into_iter())).unwrap();
+    assert_eq!((&meta, read(&folder, &meta).unwrap()), (&expected, chunks()));
+    assert_eq!(
+        folder.reader(&meta).unwrap().read_at(7, usize::MAX).unwrap(),
+        fs::read(plain.file(&meta)).unwrap()[7..]
+    );
+    let keyless = SnapshotFolder::open(root.path(), 0xf1, &Cipher::default()).unwrap();
+    assert!(read(&keyless, &meta).unwrap_err().to_string().contains("key for secrets 00000001"));
+    let sound = fs::read(folder.file(&meta)).unwrap();
+    assert!(!sound.windows(9).any(|part| part == [19; 9]));
+    for at in 0..100 {
+        let mut bytes = sound.clone();
+        bytes[at] ^= 1 << (at % 8);
+        fs::write(folder.file(&meta), bytes).unwrap();
+        assert!(matches!(read(&folder, &meta), Err(SnapshotError::Corrupt { .. })), "byte {at}");
+    }
 }
 
 #[test]
 fn a_transfer_resumes_where_it_stopped_and_is_verified() {
     let (_root, folder, meta) = made();
     let there = TempDir::new().unwrap();
-    let target = SnapshotFolder::open(there.path(), 0xf1).unwrap();
+    let target = SnapshotFolder::open(there.path(), 0xf1, &cipher()).unwrap();
     let mut reader = folder.reader(&meta).unwrap();
     let mut writer = target.receive(&meta).unwrap();
     writer.write(&reader.read_at(0, 500).unwrap()).unwrap();
     drop(writer);
-    let target = SnapshotFolder::open(there.path(), 0xf1).unwrap();
+    let target = SnapshotFolder::open(there.path(), 0xf1, &cipher()).unwrap();
     let mut writer = target.receive(&meta).unwrap();
     assert_eq!(writer.offset(), 500);
     while writer.offset() < meta.size {
@@ -123,7 +148,7 @@ fn a_transfer_resumes_where_it_stopped_and_is_verified() {
 fn a_transfer_that_differs_is_thrown_away() {
     let (_root, folder, meta) = made();
     let there = TempDir::new().unwrap();
-    let target = SnapshotFolder::open(there.path(), 0xf1).unwrap();
+    let target = SnapshotFolder::open(there.path(), 0xf1, &cipher()).unwrap();
     let mut writer = target.receive(&meta).unwrap();
     writer.write(&fs::read(folder.file(&meta)).unwrap()[..100]).unwrap();
     let error = writer.finish().unwrap_err();

@@ -27,6 +27,7 @@ fn options(folder: &TempDir) -> NodeOptions {
         config: Config::default(),
         seed: 1,
         on_sync: drydock_consensus::OnSync::default(),
+        cipher: drydock_consensus::Cipher::default(),
     }
 }
 

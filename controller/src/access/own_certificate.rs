@@ -18,15 +18,13 @@ use crate::config::{Config, make_secrets_key};
 use crate::core::Core;
 use crate::limits::{ACCESS_CHECK_EVERY, LEADER_RETRY};
 
-/// The key for secrets in the data folder, unless the configuration names a file.
-const SECRETS_KEY: &str = "secrets.key";
 /// Links in clear text are replaced at this check after the first certificate, when the other controllers have theirs too.
 const RELINK_AT_CHECK: u64 = 3;
 
-/// Loads the credentials, founds a closed cluster or redeems the token, and completes the configuration with the key for secrets.
-pub(crate) async fn prepare(config: &mut Config, is_new: bool) -> io::Result<()> {
+/// Loads the credentials, and founds a closed cluster or redeems the token. Both give this controller its key for secrets.
+pub(crate) async fn prepare(config: &Config, is_new: bool) -> io::Result<()> {
     PROCESS.open(&config.data_dir)?;
-    let key_file = config.secrets_key.clone().unwrap_or_else(|| config.data_dir.join(SECRETS_KEY));
+    let key_file = crate::keys::file_of(config);
     if config.trust.init && is_new && PROCESS.name().is_none() {
         make_secrets_key(&key_file)?;
         PROCESS.require()?;
@@ -46,9 +44,6 @@ pub(crate) async fn prepare(config: &mut Config, is_new: bool) -> io::Result<()>
         let mut issued = enrolment.redeem(token).await?;
         keep_keys(&key_file, &std::mem::take(&mut issued.secret))?;
         PROCESS.install(issued)?;
-    }
-    if key_file.exists() {
-        config.secrets_key = Some(key_file);
     }
     Ok(())
 }

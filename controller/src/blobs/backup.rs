@@ -5,6 +5,7 @@ use std::io::Read;
 use std::path::Path;
 use std::sync::Arc;
 
+use drydock_consensus::Cipher;
 use drydock_consensus::snapshot::archive::Unpacking;
 use drydock_controller_hooks::host::blobs::BlobError;
 use drydock_proto::control::BackupBlobPart;
@@ -58,8 +59,8 @@ pub(crate) fn verify(archive: &mut Unpacking<impl Read>) -> Result<(), RecoveryE
 }
 
 /// Writes the blobs of a backup into a data folder. Each blob must match its digest.
-pub(crate) fn unpack(archive: &mut Unpacking<impl Read>, data: &Path) -> Result<(), RecoveryError> {
-    let (folder, mut open) = (Arc::new(Folder::open(data)), None::<Incoming>);
+pub(crate) fn unpack(archive: &mut Unpacking<impl Read>, data: &Path, cipher: &Cipher) -> Result<(), RecoveryError> {
+    let (folder, mut open) = (Arc::new(Folder::encrypted(data, cipher)), None::<Incoming>);
     let failed = |error: BlobError| match error {
         BlobError::Other(_) | BlobError::TooLarge => {
             RecoveryError::Content("a blob doesn't match its digest".to_owned())

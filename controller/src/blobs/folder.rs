@@ -1,17 +1,19 @@
 //! The folder `blobs` of a controller: a file for each blob, named by the SHA-256 of its bytes. A file gets its name once it is complete
-//! and on the disk. A file whose bytes no longer match its name is set aside when that is noticed. Everything here may block.
+//! and on the disk. A file whose bytes no longer match its name is set aside when that is noticed. Files are encrypted, and digests and sizes
+//! are those of the plain text. Everything here may block.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{DirBuilder, File, Metadata, Permissions};
 use std::io::{self, Write as _};
 use std::ops::Range;
-use std::os::unix::fs::{DirBuilderExt as _, FileExt as _, MetadataExt as _, PermissionsExt as _};
+use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime};
 
 use bytes::{Bytes, BytesMut};
+use drydock_consensus::cipher::{Cipher, Mark, SealedFile};
 use drydock_controller_hooks::host::blobs::BlobError;
 use drydock_kit::blobs::{BLOB_BYTES_MAX, Blob};
 use drydock_kit::hex;
@@ -42,6 +44,7 @@ fn stamp(file: &Metadata) -> Stamp {
 #[derive(Debug)]
 pub(crate) struct Folder {
     path: PathBuf,
+    cipher: Cipher,
     /// The stamps that large files had when they were last verified, and the checksums of their parts. The lock is also held while a file
     /// is renewed, replaced or removed, so that no file goes that somebody was just promised.
     verified: Mutex<BTreeMap<String, (Stamp, Sums)>>,
@@ -58,16 +61,37 @@ pub(crate) fn digits(digest: &str) -> Option<&str> {
     digest.strip_prefix(ALGORITHM).filter(|digits| digits.len() == 64 && digits.bytes().all(is_digit))
 }
 
+/// An encrypted file begins with the first bytes of its digest. A blob in plain text can begin with any fixed mark, but not with those.
+fn mark(digest: &str) -> Mark {
+    let first = digits(digest).and_then(|digits| u64::from_str_radix(&digits[..16], 16).ok());
+    first.unwrap_or_default().to_be_bytes()
+}
+
+impl super::Blobs {
+    /// With the keys of the data folder.
+    pub(crate) fn with_cipher(self, cipher: &Cipher) -> Self {
+        Self { folder: Arc::new(Folder::at(self.folder.path.clone(), cipher)), ..self }
+    }
+}
+
 impl Folder {
-    /// That of a data folder, without what an earlier process didn't finish.
+    /// That of a data folder, without what an earlier process didn't finish. It has no keys, which is enough to list it.
     pub(crate) fn open(data: &Path) -> Self {
-        let path = data.join(FOLDER);
+        Self::encrypted(data, &Cipher::default())
+    }
+
+    /// Like [`Self::open`], with the keys of the data folder.
+    pub(crate) fn encrypted(data: &Path, cipher: &Cipher) -> Self {
+        Self::at(data.join(FOLDER), cipher)
+    }
+
+    fn at(path: PathBuf, cipher: &Cipher) -> Self {
         // Most have none.
         let _ = std::fs::remove_dir_all(path.join(INCOMING));
         // Earlier releases made the folder readable by everybody.
         let _ = std::fs::set_permissions(&path, Permissions::from_mode(PRIVATE));
         let (next, damaged) = Default::default();
-        Self { path, verified: Mutex::default(), next, damaged, needs_repair: Notify::new() }
+        Self { path, cipher: cipher.clone(), verified: Mutex::default(), next, damaged, needs_repair: Notify::new() }
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<String, (Stamp, Sums)>> {
@@ -115,7 +139,15 @@ impl Folder {
         };
         drop(verified);
         let metadata = file.metadata()?;
-        let size = metadata.len();
+        let file = match SealedFile::open(file, &self.cipher, mark(digest)) {
+            // A controller has all keys of its folder, so the file's head is damaged.
+            Err(error) if error.kind() == io::ErrorKind::InvalidData || is_damage(&error) => {
+                self.set_aside(digest, stamp(&metadata))?;
+                return Err(BlobError::Damaged(digest.to_owned()));
+            }
+            file => file?,
+        };
+        let size = file.size()?;
         Ok(Reader {
             folder: Arc::clone(self),
             digest: digest.to_owned(),
@@ -174,8 +206,13 @@ impl Folder {
         }
         let path = incoming.join(self.next.fetch_add(1, Ordering::Relaxed).to_string());
         let (hash, summing) = Default::default();
-        Ok(Incoming { folder: Arc::clone(self), file: File::create(&path)?, path, hash, summing, size: 0 })
+        let file = SealedFile::create(File::create(&path)?, &self.cipher)?;
+        Ok(Incoming { folder: Arc::clone(self), file, path, hash, summing, size: 0 })
     }
+}
+
+fn is_damage(error: &io::Error) -> bool {
+    error.kind() == io::ErrorKind::UnexpectedEof || Errno::from_io_error(error) == Some(Errno::IO)
 }
 
 fn digests_in(folder: &Path) -> BTreeSet<String> {
@@ -194,7 +231,7 @@ pub(super) fn digest_of(hash: Sha256) -> String {
 pub(super) struct Reader {
     folder: Arc<Folder>,
     digest: String,
-    file: File,
+    file: SealedFile,
     stamp: Stamp,
     size: u64,
     sums: Option<Sums>,
@@ -213,9 +250,7 @@ impl Reader {
         self.buffer.resize(within(self.size), 0);
         let mut part = self.buffer.split();
         if let Err(error) = self.file.read_exact_at(&mut part, begin) {
-            let is_damage =
-                error.kind() == io::ErrorKind::UnexpectedEof || Errno::from_io_error(&error) == Some(Errno::IO);
-            return Err(if is_damage { self.damaged() } else { error.into() });
+            return Err(if is_damage(&error) { self.damaged() } else { error.into() });
         }
         if !part.is_empty() && self.sums.as_ref().is_some_and(|sums| !sums.matches(begin, &part)) {
             return Err(self.damaged());
@@ -260,7 +295,7 @@ impl Iterator for Reader {
 pub(crate) struct Incoming {
     folder: Arc<Folder>,
     path: PathBuf,
-    file: File,
+    file: SealedFile,
     hash: Sha256,
     summing: Summing,
     size: u64,
@@ -277,7 +312,7 @@ impl Incoming {
         if self.size > BLOB_BYTES_MAX {
             return Err(BlobError::TooLarge);
         }
-        let disk = rustix::fs::fstatvfs(&self.file).map_err(io::Error::from)?;
+        let disk = rustix::fs::fstatvfs(self.file.file()).map_err(io::Error::from)?;
         if disk.f_bavail.saturating_mul(disk.f_frsize) < BLOB_ROOM_BYTES_MIN {
             return Err(BlobError::Full);
         }
@@ -292,12 +327,13 @@ impl Incoming {
         if expected.is_some_and(|expected| expected != digest) {
             return Err(BlobError::Other(digest));
         }
-        self.file.set_modified(SystemTime::now())?;
-        self.file.sync_all()?;
+        self.file.set_mark(mark(&digest))?;
+        self.file.file().set_modified(SystemTime::now())?;
+        self.file.file().sync_all()?;
         let mut verified = self.folder.lock();
         std::fs::rename(&self.path, self.folder.file(&digest)?)?;
         if self.size > BLOB_ALWAYS_VERIFIED_BYTES_MAX {
-            verified.insert(digest.clone(), (stamp(&self.file.metadata()?), self.summing.sums()));
+            verified.insert(digest.clone(), (stamp(&self.file.file().metadata()?), self.summing.sums()));
         }
         drop(verified);
         File::open(&self.folder.path)?.sync_all()?;
@@ -315,7 +351,15 @@ impl Drop for Incoming {
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
 mod tests {
+    use std::os::unix::fs::FileExt as _;
+
     use super::*;
+
+    fn cipher() -> Cipher {
+        let cipher = Cipher::default();
+        cipher.seal_with(&drydock_consensus::cipher::Key { id: 1, bytes: [1; 32] });
+        cipher
+    }
 
     fn stored(folder: &Arc<Folder>, bytes: &[u8]) -> (String, PathBuf) {
         let mut incoming = folder.begin().unwrap();
@@ -328,7 +372,7 @@ mod tests {
     #[test]
     fn a_changed_or_truncated_file_is_set_aside_until_a_good_copy_arrives() {
         let data = tempfile::tempdir().unwrap();
-        let folder = Arc::new(Folder::open(data.path()));
+        let folder = Arc::new(Folder::encrypted(data.path(), &cipher()));
         for damaged in ["{\"serial\": 9}", "{\"serial\"", ""] {
             let (digest, file) = stored(&folder, b"{\"serial\": 7}");
             assert!(folder.is_intact(&digest).unwrap());
@@ -348,9 +392,9 @@ mod tests {
         let data = tempfile::tempdir().unwrap();
         let part = BLOB_PART_BYTES as u64;
         let bytes: Vec<u8> = (0..5 * part + 9).map(|at| (at % 251) as u8).collect();
-        let uploaded = Arc::new(Folder::open(data.path()));
+        let uploaded = Arc::new(Folder::encrypted(data.path(), &cipher()));
         // The checksums come from the upload or, after a restart, from the first verification.
-        for folder in [Arc::clone(&uploaded), Arc::new(Folder::open(data.path()))] {
+        for folder in [Arc::clone(&uploaded), Arc::new(Folder::encrypted(data.path(), &cipher()))] {
             let (digest, file) = stored(&uploaded, &bytes);
             assert!(folder.is_intact(&digest).unwrap());
             let read =
@@ -359,16 +403,34 @@ mod tests {
                 let expected = &bytes[usize::try_from(range.start).unwrap()..usize::try_from(range.end).unwrap()];
                 assert!(read(range.clone()).unwrap() == expected, "{range:?}");
             }
-            File::options().write(true).open(file).unwrap().write_all_at(&[255], 3 * part + 5).unwrap();
+            File::options().write(true).open(file).unwrap().write_all_at(&[255; 8], 3 * part + 50).unwrap();
             assert!(read(0..9).is_ok() && matches!(read(3 * part + 1..3 * part + 9), Err(BlobError::Damaged(_))));
             assert!(folder.digests().is_empty());
         }
     }
 
     #[test]
+    fn files_are_encrypted_and_those_in_plain_text_stay_readable_whatever_they_begin_with() {
+        let data = tempfile::tempdir().unwrap();
+        let [plain, sealed] =
+            [Cipher::default(), cipher()].map(|cipher| Arc::new(Folder::encrypted(data.path(), &cipher)));
+        let read = |digest: &str| sealed.read(digest, 0..u64::MAX).unwrap().next().unwrap().unwrap();
+        let (digest, file) = stored(&sealed, b"s3cret");
+        let encrypted = std::fs::read(&file).unwrap();
+        assert!(!encrypted.ends_with(b"s3cret") && read(&digest) == b"s3cret"[..]);
+        assert_eq!(read(&stored(&plain, &encrypted).0), encrypted);
+        for at in 0..encrypted.len() {
+            let mut damaged = encrypted.clone();
+            damaged[at] ^= 1;
+            std::fs::write(&file, damaged).unwrap();
+            assert!(!sealed.is_intact(&digest).unwrap(), "byte {at}");
+        }
+    }
+
+    #[test]
     fn garbage_stays_for_a_grace_period_from_its_last_reference() {
         let data = tempfile::tempdir().unwrap();
-        let (folder, grace) = (Arc::new(Folder::open(data.path())), Duration::from_secs(600));
+        let (folder, grace) = (Arc::new(Folder::encrypted(data.path(), &cipher())), Duration::from_secs(600));
         for is_renewed in [true, false] {
             let (digest, file) = stored(&folder, b"state");
             File::open(&file).unwrap().set_modified(SystemTime::now() - 6 * grace).unwrap();
@@ -383,11 +445,11 @@ mod tests {
     #[test]
     fn damage_that_appears_during_a_read_withholds_the_last_part_and_spares_a_new_copy() {
         let data = tempfile::tempdir().unwrap();
-        let folder = Arc::new(Folder::open(data.path()));
+        let folder = Arc::new(Folder::encrypted(data.path(), &cipher()));
         let bytes = vec![7; BLOB_PART_BYTES + 1];
         let (digest, file) = stored(&folder, &bytes);
         let mut reader = folder.read(&digest, 0..u64::MAX).unwrap();
-        File::options().write(true).open(file).unwrap().write_all_at(b"x", 0).unwrap();
+        File::options().write(true).open(file).unwrap().write_all_at(b"xxxxxxxx", 50).unwrap();
         stored(&folder, &bytes);
         assert_eq!(reader.next().unwrap().unwrap().len(), BLOB_PART_BYTES);
         assert!(matches!(reader.next(), Some(Err(BlobError::Damaged(_)))) && reader.next().is_none());

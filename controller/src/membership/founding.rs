@@ -3,7 +3,7 @@
 
 use std::convert::Infallible;
 
-use drydock_consensus::RaftId;
+use drydock_consensus::{RaftId, Role};
 use drydock_controller_hooks::host::errors::ApiError;
 use drydock_proto::raft::IdentifyRequest;
 use drydock_state::command::SCHEMA;
@@ -16,14 +16,25 @@ use crate::limits::{FOREIGN_ASK_MAX, FOUNDING_ASK_EVERY, FOUNDING_ASK_MAX, FOUND
 use crate::membership::peers::{Dismissed, hex, link};
 
 impl Core {
-    /// A new cluster gets the schema of its first leader, which a founder of an earlier release couldn't read.
+    /// Prepares a new cluster's first entry, which must find a key for secrets. Does nothing in any other cluster.
     ///
     /// # Errors
-    /// [`ApiError::Unavailable`] while leadership is handed to such a founder.
-    pub(crate) fn leave_founding_to_oldest(&self) -> Result<(), ApiError> {
-        let state = &self.view.now().state;
-        if state.epoch() == 0
-            && state.schema() < SCHEMA
+    /// [`ApiError::Unavailable`] while leadership is handed to a founder of an earlier release, or while the key can't be written.
+    pub(crate) fn prepare_founding(&self) -> Result<(), ApiError> {
+        if self.view.now().state.epoch() > 0 {
+            return Ok(());
+        }
+        self.leave_founding_to_oldest()?;
+        // The state of any other controller may only be behind.
+        if self.leaderships.now().role == Role::Leader {
+            self.make_key().map_err(|error| ApiError::Unavailable(error.to_string()))?;
+        }
+        Ok(())
+    }
+
+    /// A new cluster gets the schema of its first leader, which a founder of an earlier release couldn't read.
+    fn leave_founding_to_oldest(&self) -> Result<(), ApiError> {
+        if self.view.now().state.schema() < SCHEMA
             && let Some(oldest) = self.links.oldest_peer()
         {
             self.handle.transfer(Some(oldest), drop);

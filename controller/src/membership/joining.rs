@@ -9,6 +9,7 @@ use tonic::Code;
 
 use crate::config::Config;
 use crate::core::Core;
+use crate::keys::folder::FolderKeys;
 use crate::limits::{FOREIGN_ASK_MAX, JOIN_RETRY, JOINER_UNREACHED_MIN};
 use crate::membership::changes::{ask_to_join, look_up};
 use crate::membership::peers::hex;
@@ -114,8 +115,9 @@ pub(crate) async fn join_instead(
     fingerprint: u128,
     config: Config,
 ) -> Result<Config, RunError> {
-    let folder = config.data_dir.clone();
-    let cleared = tokio::task::spawn_blocking(move || recovery::clear_unused(&folder, by)).await;
+    let (folder, key_file) = (config.data_dir.clone(), crate::keys::file_of(&config));
+    let keys = FolderKeys::unlocked(&folder, Some(&key_file))?;
+    let cleared = tokio::task::spawn_blocking(move || recovery::clear_unused(&folder, keys.cipher(), by)).await;
     if !cleared.map_err(|error| RunError::Panicked(error.to_string()))?? {
         return Err(RunError::Removed { id });
     }

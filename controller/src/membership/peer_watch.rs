@@ -7,6 +7,8 @@ use drydock_controller_hooks::host::clock::apart;
 use drydock_leader::keys::Keys;
 use drydock_proto::raft::{IdentifyRequest, IdentifyResponse};
 use drydock_state::Millis;
+use drydock_state::command::SCHEMA_SEALED;
+use futures_util::FutureExt as _;
 use futures_util::future::join_all;
 
 use crate::access::key_watch::KeyWatch;
@@ -27,16 +29,22 @@ pub(crate) struct PeerReport {
 pub(crate) async fn watch(core: &Core) -> Infallible {
     let (mut keys, mut clocks) = (KeyWatch::default(), ClockWatch::default());
     let mut leaderships = core.leaderships.subscribe();
+    let mut applied = core.view.subscribe();
+    let is_upgraded = || core.view.now().state.schema() >= SCHEMA_SEALED;
     loop {
+        let was_upgraded = is_upgraded();
         let told = core.ask_voters().await;
         let all = keys.look(core, &told).await;
         clocks.look(core, &told, all);
         hand_over_if_full(core, &told, all);
-        let is_calm = core.one_machine && told.len() + 1 == core.directory.now().voters();
+        let is_calm = core.one_machine && !core.vault.is_empty() && told.len() + 1 == core.directory.now().voters();
         // The sender lives as long as the core.
         tokio::select! {
             () = drydock_controller_hooks::host::rounds::pause(if is_calm { ONE_MACHINE_PEERS_LOOK } else { PEERS_LOOK }) => {}
             _ = leaderships.changed() => {}
+            () = core.disk.keys.arrived.notified() => {}
+            // The disk is encrypted from then on.
+            () = applied.wait_for(|_| is_upgraded()).map(drop), if !was_upgraded => {}
         }
     }
 }

@@ -16,11 +16,14 @@ use drydock_consensus::log_store::identity_of;
 use drydock_consensus::node::SNAPSHOTS;
 use drydock_consensus::offline::{self, Founder};
 use drydock_consensus::snapshot::archive::{ArchiveError, Unpacking};
+use drydock_consensus::snapshot::envelope::Decrypting;
+pub use drydock_consensus::snapshot::envelope::FileKey;
 use drydock_consensus::{
-    EntryRef, Fatal, Halt, Identity, Membership, RaftId, Role, SnapshotError, SnapshotSource, StateMachine, StoreError,
+    Cipher, EntryRef, Fatal, Halt, Identity, Membership, RaftId, Role, SnapshotError, SnapshotSource, StateMachine,
+    StoreError,
 };
 use drydock_controller_hooks::host::clock::{Clock, Clocks};
-use drydock_controller_hooks::host::vault;
+use drydock_controller_hooks::host::vault::{self, Vault, VaultError};
 use drydock_proto::control::BackupHeader;
 use drydock_state::{ImportError, Millis, ScopeId, State};
 use drydock_tls::{CREDENTIALS_FILE, Credentials};
@@ -29,6 +32,9 @@ use prost::Message as _;
 use crate::blobs;
 use crate::blobs::folder::Folder;
 use crate::config::LogStoreKind;
+use crate::keys::backups;
+use crate::keys::folder::FolderKeys;
+pub use crate::keys::folder::KeyError;
 use crate::membership::identity::{self, NoRandomness};
 use crate::membership::members::{encode_context, member_name};
 use crate::membership::peers::from_hex;
@@ -68,6 +74,15 @@ pub enum RecoveryError {
     /// The file is whole, but its state can't be read: a newer version made it, say.
     #[error("this backup can't be restored: {0}")]
     State(#[from] ImportError),
+    /// The backup needs another key.
+    #[error("{0}")]
+    Key(String),
+    /// The key file can't be used.
+    #[error(transparent)]
+    KeyFile(#[from] VaultError),
+    /// The folder needs another key.
+    #[error(transparent)]
+    FolderKey(#[from] KeyError),
     /// The blobs don't fit on the disk, or the disk failed.
     #[error("the backup's objects and image layers can't be written: {0}")]
     Blobs(String),
@@ -101,13 +116,14 @@ pub struct Findings {
 }
 
 impl Remains {
-    /// Reads a controller's data folder, and changes nothing.
+    /// Reads a controller's data folder, and changes nothing. Without `key_file`, the key is looked for where the controller last had it.
     ///
     /// # Errors
-    /// There is nothing in it, a controller runs on it, or it is damaged.
-    pub fn read(folder: &Path) -> Result<Self, RecoveryError> {
+    /// There is nothing in it, a controller runs on it, it is damaged, or its key is missing.
+    pub fn read(folder: &Path, key_file: Option<&Path>) -> Result<Self, RecoveryError> {
         let nothing = || RecoveryError::Nothing { path: folder.to_owned() };
-        let read = Replay::read(folder).map_err(|error| in_use(folder, error))?;
+        let keys = FolderKeys::unlocked(folder, key_file)?;
+        let read = Replay::read(folder, keys.cipher()).map_err(|error| in_use(folder, error))?;
         // A controller that never heard of its cluster has no members.
         let remains = read.filter(|remains| !remains.membership.is_empty()).ok_or_else(nothing)?;
         Ok(Self(remains, folder.to_owned()))
@@ -144,43 +160,81 @@ impl Remains {
 }
 
 /// A backup that is being read.
-#[derive(Debug)]
-pub struct Backup<R> {
-    /// What it says of itself.
+pub struct Backup {
+    /// What it says of itself. Until an encrypted backup is decrypted, that is little more than which key it needs.
     pub header: BackupHeader,
-    chunks: Unpacking<R>,
+    /// The same, as it is in the file.
+    header_bytes: Vec<u8>,
+    chunks: Unpacking<Box<dyn Read>>,
 }
 
-impl<R: Read> Backup<R> {
+/// What a restore has made.
+#[derive(Debug)]
+pub struct Restored {
+    /// What the backup says of itself.
+    pub header: BackupHeader,
+    /// How many of the state's blobs the folder lacks.
+    pub missing_blobs: usize,
+    /// The file with the key that the folder is encrypted with.
+    pub key_file: Option<PathBuf>,
+}
+
+impl Backup {
     /// Reads the beginning.
     ///
     /// # Errors
     /// It is no backup, or its beginning is damaged.
-    pub fn open(file: R) -> Result<Self, RecoveryError> {
-        let (header, chunks) = Unpacking::open(file)?;
-        let header = BackupHeader::decode(&header[..]).map_err(|error| RecoveryError::Content(error.to_string()))?;
-        Ok(Self { header, chunks })
+    pub fn open(file: Box<dyn Read>) -> Result<Self, RecoveryError> {
+        let (header_bytes, chunks) = Unpacking::open(file)?;
+        let header =
+            BackupHeader::decode(&header_bytes[..]).map_err(|error| RecoveryError::Content(error.to_string()))?;
+        Ok(Self { header, header_bytes, chunks })
     }
 
-    /// Makes an empty folder that of a new cluster's only controller, with the state and the blobs that are in the backup. Returns how
-    /// many of the state's blobs the folder lacks.
+    /// The backup inside an encrypted one. Without a key, it must be in plain text, as earlier releases wrote it.
     ///
     /// # Errors
-    /// The folder isn't empty; or the backup isn't whole, or is of a newer version. Then the folder stays empty.
-    pub fn restore(self, folder: &Path, log_store: LogStoreKind) -> Result<usize, RecoveryError> {
+    /// It is damaged or was changed, or the key isn't its key.
+    pub fn decrypted(self, key: Option<&FileKey>) -> Result<Self, RecoveryError> {
+        match key {
+            Some(key) => Self::open(Box::new(Decrypting::begin(&self.header_bytes, self.chunks, key)?)),
+            None if self.header.encryption.is_none() => Ok(self),
+            None => Err(RecoveryError::Key("the backup is encrypted, and its key is missing".to_owned())),
+        }
+    }
+
+    /// Makes an empty folder that of a new cluster's only controller, with the state and the blobs that are in the backup. Without
+    /// `key_file`, the key is looked for in the folder and beside it.
+    ///
+    /// # Errors
+    /// The folder isn't empty; or the backup isn't whole, is of a newer version, or needs another key. Then the folder stays as it was.
+    pub fn restore(
+        self,
+        folder: &Path,
+        key_file: Option<&Path>,
+        log_store: LogStoreKind,
+    ) -> Result<Restored, RecoveryError> {
         if identity_of(folder).map_err(Fatal::from)?.is_some() {
             return Err(RecoveryError::Taken { path: folder.to_owned() });
         }
-        let mut new_folders = [blobs::folder::FOLDER, SNAPSHOTS].map(|name| folder.join(name)).to_vec();
+        let found = backups::find(&self.header, folder, key_file)?;
+        let backup = self.decrypted(found.as_ref().and_then(|found| found.file_key.as_ref()))?;
+        let (header, vault) = (backup.header.clone(), found.map_or_default(|found| found.vault));
+        let mut new_folders = vec![folder.join(blobs::folder::FOLDER), folder.join(SNAPSHOTS), folder.to_owned()];
         new_folders.retain(|path| !path.exists());
-        let restored = self.unpack(folder, log_store);
+        let restored = backup.unpack(folder, &vault, log_store);
         if restored.is_ok() {
             drop(drydock_tls::make_private(folder));
         } else {
+            FolderKeys::forget(folder);
             // They may not have been made yet.
             new_folders.iter().for_each(|path| drop(std::fs::remove_dir_all(path)));
         }
-        restored
+        Ok(Restored {
+            header,
+            missing_blobs: restored?,
+            key_file: (!vault.is_empty()).then(|| vault.file().to_owned()),
+        })
     }
 
     /// Reads the backup to its end as [`Self::restore`] would, but writes nothing.
@@ -205,11 +259,15 @@ impl<R: Read> Backup<R> {
         Ok(imported?)
     }
 
-    fn unpack(mut self, folder: &Path, log_store: LogStoreKind) -> Result<usize, RecoveryError> {
+    fn unpack(mut self, folder: &Path, vault: &Vault, log_store: LogStoreKind) -> Result<usize, RecoveryError> {
         let snapshots = folder.join(SNAPSHOTS);
         let unusable =
             |source| Fatal::from(SnapshotError::Io { doing: "making folder", path: snapshots.clone(), source });
         std::fs::create_dir_all(&snapshots).map_err(unusable)?;
+        FolderKeys::forget(folder);
+        let mut keys = FolderKeys::read(folder)?;
+        keys.seal_with_first(vault)?;
+        let cipher = keys.cipher();
         let file = Arc::new(BodyFile::within(folder));
         let mut state = self.read_state(|chunks| State::import_into(file.clone(), &drydock_services::ALL, chunks))?;
         file.fault().map_or(Ok(()), |fault| Err(Fatal::from(fault)))?;
@@ -217,21 +275,19 @@ impl<R: Read> Backup<R> {
         let fingerprint = from_hex(&self.header.fingerprint);
         let fingerprint = fingerprint.ok_or_else(|| RecoveryError::Content("it names no cluster".to_owned()))?;
         // The log is written last: until then, no controller takes the folder for that of a cluster.
-        blobs::backup::unpack(&mut self.chunks, folder)?;
+        blobs::backup::unpack(&mut self.chunks, folder, cipher)?;
         let missing = missing_blobs(&state, folder);
         let founder = founder(fingerprint, (index, self.header.term), self.header.controllers)?;
         reset_credentials(&state, folder).map_err(RecoveryError::Credentials)?;
-        let made = offline::found(folder, store_of(log_store), &founder, own_snapshot(&state).as_mut());
+        let made = offline::found(folder, store_of(log_store), cipher, &founder, own_snapshot(&state).as_mut());
         made.map(|()| missing).map_err(|error| in_use(folder, error))
     }
 }
 
-/// Ids of the keys in a file for secrets, the one that encrypts first.
-///
-/// # Errors
-/// It can't be read, or isn't one.
-pub fn keys_of(file: &Path) -> Result<Vec<String>, crate::config::VaultError> {
-    vault::Vault::of(Some(file)).map(|vault| vault.ids())
+/// Whether a controller has run on a folder, or a backup was restored into it.
+#[must_use]
+pub fn is_used(folder: &Path) -> bool {
+    !matches!(identity_of(folder), Ok(None))
 }
 
 /// Whether no client has ever written anything: whatever is written belongs to a scope.
@@ -244,8 +300,8 @@ pub(crate) fn is_unwritten(state: &State) -> bool {
 ///
 /// # Errors
 /// The folder is damaged, or the disk failed.
-pub(crate) fn clear_unused(folder: &Path, by: RaftId) -> Result<bool, Fatal> {
-    let Some(remains) = Replay::read(folder)? else { return Ok(true) };
+pub(crate) fn clear_unused(folder: &Path, cipher: &Cipher, by: RaftId) -> Result<bool, Fatal> {
+    let Some(remains) = Replay::read(folder, cipher)? else { return Ok(true) };
     let nothing_decided = remains.index <= 1;
     if !is_unwritten(&remains.state_machine.0) || (remains.peers.contains(&by) && !nothing_decided) {
         return Ok(false);
@@ -305,9 +361,10 @@ fn keys(state: &State) -> Vec<String> {
 struct Replay(State, Arc<BodyFile>);
 
 impl Replay {
-    fn read(folder: &Path) -> Result<Option<offline::Remains<Self>>, Fatal> {
+    fn read(folder: &Path, cipher: &Cipher) -> Result<Option<offline::Remains<Self>>, Fatal> {
         let file = Arc::new(BodyFile::within(folder));
-        let read = catch_unwind(AssertUnwindSafe(|| offline::read(folder, Self(empty_state(), Arc::clone(&file)))));
+        let read =
+            catch_unwind(AssertUnwindSafe(|| offline::read(folder, cipher, Self(empty_state(), Arc::clone(&file)))));
         // An entry that needs a lost body unwinds.
         file.fault().map_or_else(|| read.unwrap_or_else(|panic| resume_unwind(panic)), |fault| Err(fault.into()))
     }

@@ -135,7 +135,7 @@ impl Core {
         mut caller: Caller,
         command: Command,
     ) -> Result<(Proposed, Arc<Version>), ApiError> {
-        self.leave_founding_to_oldest()?;
+        self.prepare_founding()?;
         let since = command.since(&self.view.now().state);
         if self.next_schema() < since && self.can_finish_upgrade() {
             if let Some(error) = self.refusal_after_upgrade(&stamp, &caller, &command) {

@@ -4,9 +4,9 @@ use std::net::SocketAddr;
 
 use drydock_consensus::{Fatal, RaftId, StoreError};
 use drydock_controller_hooks::host::settings::ConfigError;
-use drydock_controller_hooks::host::vault::VaultError;
 
 use crate::config::KeysError;
+use crate::keys::folder::KeyError;
 use crate::membership::identity::NoRandomness;
 
 /// Why a controller didn't start, or can't go on. The process must exit with a failure.
@@ -33,7 +33,7 @@ pub enum RunError {
     Keys(#[from] KeysError),
     /// The key for secrets can't be had.
     #[error(transparent)]
-    Vault(#[from] VaultError),
+    Vault(#[from] KeyError),
     /// The data folder can't be made or read.
     #[error("the data folder {path}: {source}")]
     DataDir {

@@ -1,6 +1,10 @@
 //! The key for secrets: one controller with another one writes nothing that the others can't read, and a new key is taken while
 //! everything runs.
 
+mod marks;
+mod releases;
+mod storage;
+
 use anyhow::{Result, ensure};
 use drydock_tests::cluster::{Cluster, Options, READY_MAX};
 use drydock_tests::wait;
@@ -13,18 +17,18 @@ const ANOTHER: &str = "AQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQE=\n";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_controller_with_another_key_does_not_lead_and_a_new_key_needs_no_restart() -> Result<()> {
-    let mut cluster = Cluster::start(Options { instances: 0, ..Options::default() }).await?;
+    let mut cluster = Cluster::prepare(Options { instances: 0, ..Options::default() }).await?;
     let (file, value) = (cluster.folder().join("another.key"), cluster.folder().join("value"));
-    std::fs::write(&file, ANOTHER)?;
+    std::fs::copy(cluster.folder().join("secrets.key"), &file)?;
+    cluster.controllers[2].configure(&json!({ "secrets_key": file }))?;
+    cluster.begin().await?;
     std::fs::write(&value, "s3cret")?;
     let value = value.to_string_lossy().into_owned();
     let put = |cluster: &Cluster, name: &str| cluster.command(&["parameter", "put", name, "--file", &value])?.ok();
     put(&cluster, "before")?;
+    wait::holds("all is well", READY_MAX, async || cluster.command(&["status"])?.ok().map(drop)).await?;
 
-    let odd = &mut cluster.controllers[2];
-    odd.stop().await?;
-    odd.configure(&json!({ "secrets_key": file }))?;
-    odd.start()?;
+    std::fs::write(&file, ANOTHER)?;
     cluster.leader().await?;
     says(&cluster, &["status"], &["controller-3 has another key for secrets than most"]).await?;
     ensure!(cluster.command(&["status"])?.code == 1, "a script hears of it");
@@ -52,21 +56,6 @@ async fn a_controller_with_another_key_does_not_lead_and_a_new_key_needs_no_rest
     // A leader whose key becomes another one hands over.
     std::fs::write(&file, ANOTHER)?;
     another_than_the_third_leads(&mut cluster).await?;
-    cluster.finish().await
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "full"]
-async fn a_controller_without_a_key_says_so_and_does_not_lead() -> Result<()> {
-    let mut cluster = Cluster::start(Options { instances: 0, ..Options::default() }).await?;
-    let odd = &mut cluster.controllers[2];
-    odd.stop().await?;
-    odd.configure(&json!({ "secrets_key": null }))?;
-    odd.start()?;
-    another_than_the_third_leads(&mut cluster).await?;
-    logs(&cluster, "this controller has no key for secrets").await?;
-    says(&cluster, &["status"], &["controller-3 has no key for secrets"]).await?;
-    says(&cluster, &["controller", "transfer", "controller-3"], &["controller-3 can't lead: it has no key"]).await?;
     cluster.finish().await
 }
 

@@ -137,7 +137,8 @@ async fn two_releases_found_a_cluster_whichever_wins_the_election() -> Result<()
     Ok(())
 }
 
-/// Returns the address of a relay that changes a byte of each long run of `a` in the responses.
+/// Returns the address of a relay that changes a byte in the middle of each long piece of the responses. They are encrypted, so no
+/// byte's place can be known, but HTTP/2's own bytes, many of which are zero, are spared.
 async fn damaging_relay(target: &str) -> Result<String> {
     let listener = TcpListener::bind("127.0.0.1:0").await?;
     let address = listener.local_addr()?.to_string();
@@ -150,8 +151,9 @@ async fn damaging_relay(target: &str) -> Result<String> {
             tokio::spawn(async move {
                 let mut buffer = vec![0; 65_536];
                 while let Ok(length @ 1..) = responses.read(&mut buffer).await {
-                    if let Some(at) = buffer[..length].windows(32).position(|run| run == [b'a'; 32]) {
-                        buffer[at + 16] = b'b';
+                    let is_payload = |run: &[u8]| !run.contains(&0);
+                    if let Some(at) = buffer[..length].windows(64).skip(2_000).position(is_payload) {
+                        buffer[2_000 + at + 32] ^= 1;
                     }
                     drop(to_client.write_all(&buffer[..length]).await);
                 }

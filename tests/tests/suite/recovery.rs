@@ -119,7 +119,7 @@ async fn a_backup_is_made_while_clients_write_and_restored_elsewhere() -> Result
     let before = writers.acknowledged();
     let backup = cluster.folder().join("backup");
     let said = cluster.command(&["controller", "backup", text(&backup)?])?.ok()?;
-    assert!(said.contains("without the key for secrets"), "{said}");
+    assert!(said.contains("only the key for secrets"), "{said}");
     let piped = cluster.client(&["controller", "backup", "-"]).output()?;
     ensure!(piped.status.success() && piped.stdout.starts_with(b"DRYBACK1"), "{piped:?}");
     written(&writers, writers.count() + WRITES).await?;

@@ -15,6 +15,7 @@ mod engine;
 mod engine_scan;
 pub mod memory;
 mod records;
+mod sealed;
 mod sled_store;
 mod vigil;
 
@@ -25,10 +26,12 @@ use raft::eraftpb::Entry;
 
 pub use boot::{Boot, Terms};
 pub use engine::EngineStore;
+pub(crate) use sealed::sealed;
 pub use sled_store::SledStore;
 pub use vigil::Vigil;
 
 use crate::RaftId;
+use crate::cipher::UnknownKey;
 use crate::snapshot::SnapshotMeta;
 
 /// The version of everything on disk. A higher one is refused.
@@ -182,6 +185,14 @@ pub enum StoreError {
         /// Readable.
         expected: String,
     },
+    /// The log needs another key.
+    #[error("the log in {} can't be read: {key}", path.display())]
+    UnknownKey {
+        /// The folder.
+        path: PathBuf,
+        /// Which key.
+        key: UnknownKey,
+    },
     /// Acknowledged data is damaged.
     #[error(
         "the log is corrupted at {at}: {reason}. This was acknowledged data, not an unsynced tail; nothing was changed. \
@@ -250,7 +261,12 @@ impl StoreError {
             | Self::LostTail { .. }
             | Self::Vanished { .. }
             | Self::Foreign { .. } => true,
-            Self::Disk { .. } | Self::Poisoned | Self::Format { .. } | Self::Locked { .. } | Self::Gone { .. } => false,
+            Self::Disk { .. }
+            | Self::Poisoned
+            | Self::Format { .. }
+            | Self::Locked { .. }
+            | Self::Gone { .. }
+            | Self::UnknownKey { .. } => false,
         }
     }
 

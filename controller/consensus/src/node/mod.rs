@@ -17,6 +17,7 @@ use std::time::Duration;
 pub use handle::Handle;
 pub use status::{PeerState, PeerStatus, Status};
 
+use crate::cipher::Cipher;
 use crate::config::Config;
 use crate::error::Fatal;
 use crate::log_store::{self, Identity, LogStore, StoreKind};
@@ -82,6 +83,8 @@ pub struct NodeOptions {
     pub seed: u64,
     /// Who is told of syncs.
     pub on_sync: OnSync,
+    /// Encrypts the log and the snapshots.
+    pub cipher: Cipher,
 }
 
 /// A running replica: its driver thread.

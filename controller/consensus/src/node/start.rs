@@ -13,21 +13,22 @@ use super::{Handle, Node, NodeOptions, SNAPSHOTS, Start};
 use crate::config::INPUTS_QUEUED_MAX;
 use crate::core::Core;
 use crate::error::Fatal;
-use crate::log_store::{Boot, LogStore, StoreError};
+use crate::log_store::{Boot, LogStore, StoreError, sealed};
 use crate::peers::Peers;
 use crate::snapshot::{SnapshotFolder, SnapshotMeta};
 use crate::state_machine::StateMachine;
 
 pub(super) fn start<S: StateMachine, P: Peers>(
-    mut store: Box<dyn LogStore>,
+    store: Box<dyn LogStore>,
     options: NodeOptions,
     state_machine: S,
     peers: P,
     on_fatal: Box<dyn FnOnce(Fatal) + Send>,
 ) -> Result<(Node, Handle<S::Outcome>), Fatal> {
+    let mut store = sealed(store, &options.cipher, &options.data_dir);
     let boot = load(store.as_mut(), &options)?;
     let identity = boot.identity;
-    let folder = SnapshotFolder::open(&options.data_dir.join(SNAPSHOTS), identity.fingerprint)?;
+    let folder = SnapshotFolder::open(&options.data_dir.join(SNAPSHOTS), identity.fingerprint, &options.cipher)?;
     let snapshot = boot.snapshot.clone();
     let mut chunks = if snapshot.has_file() { Some(folder.chunks(&snapshot)?) } else { None };
     let chunks = chunks.as_mut().map(|chunks| chunks as &mut dyn Iterator<Item = _>);

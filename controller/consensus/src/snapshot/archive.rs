@@ -23,7 +23,7 @@ use crate::config::SNAPSHOT_CHUNK_BYTES;
 use crate::record::Reader;
 use crate::state_machine::{Halt, SnapshotSource};
 
-const MAGIC: &[u8; 8] = b"DRYBACK1";
+pub(super) const MAGIC: &[u8; 8] = b"DRYBACK1";
 const MAGIC_WITH_ATTACHMENTS: &[u8; 8] = b"DRYBACK2";
 const KIND_ATTACHMENT: u8 = 4;
 const KIND_END: u8 = 5;
@@ -98,7 +98,7 @@ impl Iterator for Packing {
     }
 }
 
-fn frame(kind: u8, payload: &[u8]) -> Vec<u8> {
+pub(super) fn frame(kind: u8, payload: &[u8]) -> Vec<u8> {
     [&frame_head(kind, payload), payload].concat()
 }
 
@@ -121,7 +121,17 @@ pub enum ArchiveError {
     },
     /// The disk or pipe failed.
     #[error("reading it: {0}")]
-    Io(#[from] io::Error),
+    Io(io::Error),
+    /// Its checksums are right, but its [envelope](super::envelope) isn't authentic.
+    #[error("it was changed after it was encrypted")]
+    Forged,
+}
+
+impl From<io::Error> for ArchiveError {
+    /// The reader of an envelope passes its own errors on.
+    fn from(error: io::Error) -> Self {
+        error.downcast().unwrap_or_else(Self::Io)
+    }
 }
 
 /// The chunks of an archive, in order. After an error or the end it yields nothing more.

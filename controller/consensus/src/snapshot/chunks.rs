@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use super::folder::header;
 use super::{FRAME_HEAD_BYTES, KIND_CHUNK, KIND_FOOTER, KIND_HEADER, MAGIC, SnapshotError, SnapshotMeta, frame_head};
+use crate::cipher::{Cipher, MARK, SealedFile};
 use crate::config::{CONTEXT_BYTES_MAX, MEMBERS_MAX, SNAPSHOT_CHUNK_BYTES};
 use crate::record::Reader;
 
@@ -15,7 +16,7 @@ const HEADER_BYTES_MAX: usize = 4 * 1024 * 1024 + MEMBERS_MAX * CONTEXT_BYTES_MA
 /// The chunks of one snapshot file, in order. After an error or the footer it yields nothing more.
 #[derive(Debug)]
 pub struct SnapshotChunks {
-    file: BufReader<File>,
+    file: BufReader<SealedFile>,
     path: PathBuf,
     offset: u64,
     size: u64,
@@ -25,7 +26,12 @@ pub struct SnapshotChunks {
 }
 
 impl SnapshotChunks {
-    pub(super) fn open(path: &Path, meta: &SnapshotMeta, fingerprint: u128) -> Result<Self, SnapshotError> {
+    pub(super) fn open(
+        path: &Path,
+        meta: &SnapshotMeta,
+        fingerprint: u128,
+        cipher: &Cipher,
+    ) -> Result<Self, SnapshotError> {
         let file = match File::open(path) {
             Ok(file) => file,
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
@@ -33,7 +39,8 @@ impl SnapshotChunks {
             }
             Err(error) => return Err(SnapshotError::io("opening", path)(error)),
         };
-        let have = file.metadata().map_err(SnapshotError::io("reading", path))?.len();
+        let file = SealedFile::open(file, cipher, MARK).map_err(SnapshotError::unopened(path))?;
+        let have = file.size().map_err(SnapshotError::io("reading", path))?;
         if have < meta.size {
             return Err(SnapshotError::Truncated { path: path.to_owned(), have, expected: meta.size });
         }

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use super::{KIND_CHUNK, KIND_FOOTER, KIND_HEADER, MAGIC, SnapshotChunks, SnapshotError, SnapshotMeta, frame_head};
 use super::{SnapshotReader, SnapshotWriter};
 use crate::Membership;
+use crate::cipher::{Cipher, SealedFile};
 use crate::config::SNAPSHOT_CHUNK_BYTES;
 use crate::state_machine::{Halt, SnapshotSource};
 
@@ -15,11 +16,12 @@ use crate::state_machine::{Halt, SnapshotSource};
 pub struct SnapshotFolder {
     path: PathBuf,
     fingerprint: u128,
+    pub(super) cipher: Cipher,
 }
 
 /// Writes frames and keeps the running CRC and length of the file.
 struct FrameWriter {
-    file: BufWriter<File>,
+    file: BufWriter<SealedFile>,
     path: PathBuf,
     hasher: crc32fast::Hasher,
     written: u64,
@@ -45,13 +47,13 @@ impl SnapshotFolder {
     ///
     /// # Errors
     /// The disk's error.
-    pub fn open(path: &Path, fingerprint: u128) -> Result<Self, SnapshotError> {
+    pub fn open(path: &Path, fingerprint: u128, cipher: &Cipher) -> Result<Self, SnapshotError> {
         if !path.is_dir() {
             fs::create_dir_all(path).map_err(SnapshotError::io("making folder", path))?;
             let parent = path.parent().filter(|parent| !parent.as_os_str().is_empty());
             parent.map_or(Ok(()), sync_folder)?;
         }
-        let folder = Self { path: path.to_owned(), fingerprint };
+        let folder = Self { path: path.to_owned(), fingerprint, cipher: cipher.clone() };
         for (name, path) in folder.files()? {
             if name.ends_with(".tmp") {
                 fs::remove_file(&path).map_err(SnapshotError::io("removing", &path))?;
@@ -100,7 +102,8 @@ impl SnapshotFolder {
     ) -> Result<SnapshotMeta, SnapshotError> {
         let mut meta = SnapshotMeta { index, term, size: 0, digest: 0, membership, is_local: source.is_local() };
         let temporary = self.path.join(format!("{}.tmp", meta.file_name()));
-        let file = File::create(&temporary).map_err(SnapshotError::io("creating", &temporary))?;
+        let file = File::create(&temporary).and_then(|file| SealedFile::create(file, &self.cipher));
+        let file = file.map_err(SnapshotError::io("creating", &temporary))?;
         let mut out = FrameWriter {
             file: BufWriter::with_capacity(64 * 1024, file),
             path: temporary.clone(),
@@ -109,7 +112,7 @@ impl SnapshotFolder {
         };
         self.fill(&mut out, &meta, source)?;
         out.file.flush().map_err(SnapshotError::io("writing", &temporary))?;
-        out.file.get_ref().sync_all().map_err(SnapshotError::io("syncing", &temporary))?;
+        out.file.get_ref().file().sync_all().map_err(SnapshotError::io("syncing", &temporary))?;
         meta.size = out.written;
         meta.digest = out.hasher.finalize();
         self.publish(&temporary, &self.file(&meta))?;
@@ -151,7 +154,7 @@ impl SnapshotFolder {
     /// # Errors
     /// Missing, truncated, or not the snapshot that `meta` names.
     pub fn chunks(&self, meta: &SnapshotMeta) -> Result<SnapshotChunks, SnapshotError> {
-        SnapshotChunks::open(&self.file(meta), meta, self.fingerprint)
+        SnapshotChunks::open(&self.file(meta), meta, self.fingerprint, &self.cipher)
     }
 
     /// Opens a snapshot to serve its bytes to a peer. It stays readable even if it is removed meanwhile.
@@ -159,7 +162,7 @@ impl SnapshotFolder {
     /// # Errors
     /// It isn't here (any more), or the disk's error.
     pub fn reader(&self, meta: &SnapshotMeta) -> Result<SnapshotReader, SnapshotError> {
-        SnapshotReader::open(&self.file(meta), meta)
+        SnapshotReader::open(&self.file(meta), meta, &self.cipher)
     }
 
     /// Starts or resumes the receipt of a snapshot. Parts of other snapshots are removed.

@@ -10,10 +10,12 @@
 //!   footer (kind 3) number of chunks u64, bytes before the footer u64, crc32 of those bytes u32
 //! ```
 //! Numbers are little-endian. The log store keeps a [`SnapshotMeta`] that points to the file, with its size and the
-//! CRC of the whole file; the pointer is written only when the file is durable.
+//! CRC of the whole file; the pointer is written only when the file is durable. All of this describes the plain text, which is
+//! what peers exchange. The [cipher](crate::cipher) encrypts it on the disk.
 
 pub mod archive;
 mod chunks;
+pub mod envelope;
 mod folder;
 mod reader;
 mod walk;
@@ -154,6 +156,14 @@ impl SnapshotError {
     pub(crate) fn io(doing: &'static str, path: &Path) -> impl FnOnce(io::Error) -> Self {
         let path = path.to_owned();
         move |source| Self::Io { doing, path, source }
+    }
+
+    /// Of [`crate::cipher::SealedFile::open`].
+    pub(crate) fn unopened(path: &Path) -> impl FnOnce(io::Error) -> Self {
+        move |error| match error.kind() {
+            io::ErrorKind::InvalidData => Self::Corrupt { path: path.to_owned(), offset: 0, reason: error.to_string() },
+            _ => Self::io("reading", path)(error),
+        }
     }
 
     /// The same error once more (an IO error with its text and kind).

@@ -2,10 +2,10 @@
 
 use std::fs::File;
 use std::io;
-use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
 use super::{SnapshotError, SnapshotMeta};
+use crate::cipher::{Cipher, MARK, SealedFile};
 use crate::config::SNAPSHOT_CHUNK_BYTES;
 
 /// How serving a snapshot goes, as told to the leader's core.
@@ -21,7 +21,7 @@ pub enum ServeEnd {
 
 /// An open snapshot file. Reports its progress, and its end also when it is dropped.
 pub struct SnapshotReader {
-    file: File,
+    file: SealedFile,
     path: PathBuf,
     size: u64,
     complete: bool,
@@ -29,14 +29,15 @@ pub struct SnapshotReader {
 }
 
 impl SnapshotReader {
-    pub(super) fn open(path: &Path, meta: &SnapshotMeta) -> Result<Self, SnapshotError> {
+    pub(super) fn open(path: &Path, meta: &SnapshotMeta, cipher: &Cipher) -> Result<Self, SnapshotError> {
         let not_here = || SnapshotError::NotHere { index: meta.index, term: meta.term };
         let file = match File::open(path) {
             Ok(file) => file,
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Err(not_here()),
             Err(error) => return Err(SnapshotError::io("opening", path)(error)),
         };
-        if file.metadata().map_err(SnapshotError::io("reading", path))?.len() != meta.size {
+        let file = SealedFile::open(file, cipher, MARK).map_err(SnapshotError::unopened(path))?;
+        if file.size().map_err(SnapshotError::io("reading", path))? != meta.size {
             return Err(not_here());
         }
         Ok(Self { file, path: path.to_owned(), size: meta.size, complete: false, report: None })

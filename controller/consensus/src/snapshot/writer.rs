@@ -1,21 +1,32 @@
 //! Receiving a snapshot from a peer: appends, resumes, verifies, publishes.
 
-use std::fs::{self, File, OpenOptions};
+use std::fs::{self, OpenOptions};
 use std::io::{self, Read, Write};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use super::{SnapshotError, SnapshotFolder, SnapshotMeta};
+use crate::cipher::{Cipher, MARK, SealedFile};
 use crate::config::SNAPSHOT_BYTES_MAX;
 
 /// The file that a snapshot is being received into.
 #[derive(Debug)]
 pub struct SnapshotWriter {
     folder: SnapshotFolder,
-    file: File,
+    file: SealedFile,
     path: PathBuf,
     meta: SnapshotMeta,
     offset: u64,
     hasher: crc32fast::Hasher,
+}
+
+/// The file of an earlier attempt, or a new file if that is empty, too long or unreadable.
+fn resume(path: &Path, cipher: &Cipher, size: u64) -> io::Result<SealedFile> {
+    let file = OpenOptions::new().create(true).truncate(false).read(true).write(true).open(path)?;
+    match SealedFile::open(file.try_clone()?, cipher, MARK) {
+        Ok(earlier) if (1..=size).contains(&earlier.size()?) => Ok(earlier),
+        Err(error) if error.kind() != io::ErrorKind::InvalidData => Err(error),
+        _ => file.set_len(0).and_then(|()| SealedFile::create(file, cipher)),
+    }
 }
 
 impl SnapshotWriter {
@@ -24,18 +35,13 @@ impl SnapshotWriter {
             let reason = format!("{} bytes announced, {SNAPSHOT_BYTES_MAX} are the most", meta.size);
             return Err(SnapshotError::NotAsAnnounced { reason });
         }
-        let file = OpenOptions::new()
-            .create(true)
-            .read(true)
-            .append(true)
-            .open(&path)
-            .map_err(SnapshotError::io("opening", &path))?;
+        let file = resume(&path, &folder.cipher, meta.size).map_err(SnapshotError::io("opening", &path))?;
         let mut writer = Self { folder, file, path, meta: meta.clone(), offset: 0, hasher: crc32fast::Hasher::new() };
         writer.hash_existing()?;
         Ok(writer)
     }
 
-    /// Takes in what an earlier attempt left, or starts over if that is too long.
+    /// Takes in what an earlier attempt left.
     fn hash_existing(&mut self) -> Result<(), SnapshotError> {
         let mut buffer = vec![0; 64 * 1024];
         loop {
@@ -48,11 +54,6 @@ impl SnapshotWriter {
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
                 Err(error) => return Err(SnapshotError::io("reading", &self.path)(error)),
             }
-        }
-        if self.offset > self.meta.size {
-            self.file.set_len(0).map_err(SnapshotError::io("truncating", &self.path))?;
-            self.offset = 0;
-            self.hasher = crc32fast::Hasher::new();
         }
         Ok(())
     }
@@ -94,7 +95,7 @@ impl SnapshotWriter {
             let reason = format!("digest {:08x} announced, {digest:08x} came", self.meta.digest);
             return Err(SnapshotError::NotAsAnnounced { reason });
         }
-        self.file.sync_all().map_err(SnapshotError::io("syncing", &self.path))?;
+        self.file.file().sync_all().map_err(SnapshotError::io("syncing", &self.path))?;
         if !self.path.exists() {
             let reason = "another snapshot was offered meanwhile".to_owned();
             return Err(SnapshotError::NotAsAnnounced { reason });

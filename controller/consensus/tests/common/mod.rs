@@ -185,6 +185,8 @@ impl Cluster {
             config: self.config.clone(),
             seed: self.starts,
             on_sync: drydock_consensus::OnSync::default(),
+            // Replicas with and without encryption must work together.
+            cipher: if id % 2 == 1 { cipher() } else { drydock_consensus::Cipher::default() },
         }
     }
 
@@ -275,4 +277,11 @@ impl Cluster {
             std::thread::sleep(Duration::from_millis(20));
         }
     }
+}
+
+/// A cipher that encrypts, always with the same key.
+pub fn cipher() -> drydock_consensus::Cipher {
+    let cipher = drydock_consensus::Cipher::default();
+    cipher.seal_with(&drydock_consensus::cipher::Key { id: 1, bytes: [1; 32] });
+    cipher
 }

@@ -1,14 +1,16 @@
 //! Gives edges the distributions and the search domains as load balancers, and gives tasks the authority that certifies them.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use drydock_cloudfront::compile;
 use drydock_cloudfront::origins::Finder;
 use drydock_elb::issuing;
+use drydock_elb::proto::state::CertificateAuthority;
 use drydock_elb::routing::{refusing_rule, rule_for_older_edges};
 use drydock_kit::frontends::{self, ENGINE_PORT, Frontend, FrontendKind, SEARCH_WORKLOADS};
 use drydock_kit::managed::Workload;
-use drydock_kit::{Document as _, Keyring as _, Scope, State};
+use drydock_kit::{Document as _, Scope, State};
 use drydock_model::published::CLOUDFRONT;
 use drydock_proto::agent::AssignedTask;
 use drydock_proto::edge::{Certificate, Gateway, Listener, LoadBalancer, Table, Target, TargetGroup};
@@ -20,6 +22,7 @@ use drydock_state::balancing::machine_of;
 use super::tables::Mode;
 use crate::host::caller::Caller;
 use crate::host::errors::ApiError;
+use crate::host::rounds::pause;
 use crate::{Hooks, Host};
 
 /// TLS 1.2 and 1.3.
@@ -28,6 +31,8 @@ const TLS_POLICY: &str = "ELBSecurityPolicy-TLS13-1-2-2021-06";
 const SEARCH_IDLE_S: u32 = 300;
 /// A viewer's connection outlasts the slowest origin by this time.
 const VIEWER_PATIENCE_S: u32 = 30;
+/// The wait before the leader tries again to make a missing authority.
+const AUTHORITY_RETRY: Duration = Duration::from_secs(1);
 const UNPROTECTED: &str = "The request is denied: Drydock enforces neither this domain's access policy nor its fine-grained access \
     control, so a closed cluster doesn't serve it. Put the domain into a VPC, and let its security groups decide.";
 
@@ -83,7 +88,8 @@ fn add(table: &mut Table, (balancer, group): &(LoadBalancer, Option<TargetGroup>
 }
 
 fn bears_on_frontends(key: &DocumentKey) -> bool {
-    [Frontend::KIND, Gateway::KIND, elb::LoadBalancer::KIND, elb::Listener::KIND].contains(&&*key.kind)
+    [Frontend::KIND, Gateway::KIND, elb::LoadBalancer::KIND, elb::Listener::KIND, CertificateAuthority::KIND]
+        .contains(&&*key.kind)
         || ["cloudfront/", "route53/", SEARCH_WORKLOADS].iter().any(|prefix| key.name.starts_with(prefix))
 }
 
@@ -101,7 +107,6 @@ fn of_distribution(finder: &Finder<'_>, scope: &Scope, frontend: &Frontend, mode
         }
     };
     distribution.skips_unsupported = mode == Mode::Development;
-    distribution.has_only_http = issuing::authority(state).is_none();
     let origins = distribution.behaviors.iter().flat_map(|behavior| &behavior.origins);
     let idle_s = origins.map(|origin| origin.read_timeout_s).max().unwrap_or(0).saturating_add(VIEWER_PATIENCE_S);
     let listener =
@@ -221,7 +226,7 @@ pub fn add_root_certificate(host: &dyn Host, state: &State, tasks: &mut [Assigne
     }
 }
 
-/// Makes the certificate authority before a write that may start a frontend. Without a key for secrets, frontends take only HTTP.
+/// Makes the certificate authority before a write that may start a frontend.
 pub(crate) struct Certified;
 
 #[tonic::async_trait]
@@ -242,10 +247,21 @@ impl Hooks for Certified {
             "ActivateAnyKind" => activates_distribution(),
             _ => false,
         };
-        if starts_frontend && host.vault().has_key() {
+        if starts_frontend {
             host.check_key()?;
             crate::elb::prepare_authority(host, caller).await?;
         }
         Ok(None)
+    }
+
+    /// Earlier releases made frontends without an authority if they had no key.
+    async fn lead(&self, host: &dyn Host) {
+        if frontends::all(&host.view().now().state).next().is_none() {
+            return;
+        }
+        let caller = Caller::named(host.home().clone(), "controller".to_owned());
+        while crate::elb::prepare_authority(host, &caller).await.is_err() {
+            pause(AUTHORITY_RETRY).await;
+        }
     }
 }

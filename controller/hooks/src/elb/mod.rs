@@ -8,8 +8,8 @@ mod targets;
 pub(crate) use certificates::authority;
 pub use certificates::{Certificates, for_server, prepare_authority, root_certificate};
 pub use drydock_elb::published::directory;
+use drydock_kit::Document as _;
 use drydock_kit::frontends::Frontend;
-use drydock_kit::{Document as _, Keyring as _};
 use drydock_model::arn::Scope;
 use drydock_requests::{Request, Response};
 use drydock_state::State;
@@ -28,7 +28,7 @@ impl Hooks for Certificates {
     }
 
     async fn prepare(&self, host: &dyn Host, request: &Request, caller: &Caller) -> Result<Option<Request>, ApiError> {
-        if certificates::seals(request) || (host.vault().has_key() && certificates::has_client_secret(request)) {
+        if certificates::seals(request) || certificates::has_client_secret(request) {
             host.check_key()?;
         }
         if certificates::needs_authority(request) {

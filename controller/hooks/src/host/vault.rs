@@ -15,11 +15,14 @@ use aes_gcm_siv::{Aes256GcmSiv, KeyInit as _, Nonce};
 use arc_swap::ArcSwap;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use drydock_consensus::cipher;
 use drydock_kit::keyring::CertificateFlaw;
 use drydock_model::error::Origin;
 use drydock_model::error::{AwsError, ExceptionName};
 use drydock_model::text_file;
 use drydock_state::row::Sealed;
+use hmac::{Hmac, Mac as _};
+use sha2::Sha256;
 
 use crate::limits::SECRETS_KEY_FILE_BYTES_MAX;
 
@@ -32,6 +35,8 @@ const ID_BYTES: usize = 4;
 const NONCE_BYTES: usize = 12;
 /// What comes before the ciphertext.
 const HEAD_BYTES: usize = 1 + ID_BYTES + NONCE_BYTES;
+const NO_KEY: &str = "The leader has no key for secrets. A cluster gets its key once all controllers are upgraded. If the key file is lost, \
+                      put it back.";
 
 /// A file with the key for secrets can't be used.
 #[derive(Debug, thiserror::Error)]
@@ -54,6 +59,12 @@ pub enum VaultError {
     },
 }
 
+impl VaultError {
+    fn is_absence(&self) -> bool {
+        matches!(self, Self::Read { source, .. } if source.kind() == std::io::ErrorKind::NotFound)
+    }
+}
+
 /// Makes a file with a new key, readable by its owner alone. One that is there stays as it is.
 ///
 /// # Errors
@@ -70,13 +81,15 @@ pub fn make_secrets_key(path: &Path) -> std::io::Result<()> {
 struct Key {
     id: [u8; ID_BYTES],
     cipher: Aes256GcmSiv,
+    /// Derives the keys of the disk and of backups.
+    mac: Hmac<Sha256>,
 }
 
-/// The keys: the first seals, all open. Without any, nothing is sealed or opened.
+/// The keys: the first seals, all open. A controller has none only until it gets the cluster's.
 #[derive(Default)]
 pub struct Vault {
     keys: ArcSwap<Vec<Key>>,
-    file: Option<PathBuf>,
+    file: PathBuf,
     /// Whether the other controllers can open what this one seals: [`NOT_KNOWN`], [`SHARED`] or [`ALONE`].
     shared: AtomicU8,
 }
@@ -96,15 +109,11 @@ impl Key {
         let cipher = Aes256GcmSiv::new_from_slice(bytes).ok()?;
         // The tag of nothing: says which key it is, and nothing about it.
         let tag = cipher.encrypt(&Nonce::default(), Payload { msg: &[], aad: b"drydock key id" }).ok()?;
-        Some(Self { id: *tag.first_chunk()?, cipher })
+        Some(Self { id: *tag.first_chunk()?, cipher, mac: Hmac::new_from_slice(bytes).ok()? })
     }
 }
 
 impl drydock_kit::Keyring for Vault {
-    fn has_key(&self) -> bool {
-        !self.ids().is_empty()
-    }
-
     fn random(&self) -> Result<u128, AwsError> {
         let mut bytes = [0; 16];
         getrandom::fill(&mut bytes)
@@ -130,26 +139,44 @@ impl drydock_kit::Keyring for Vault {
 }
 
 impl Vault {
-    /// With the keys of a file; without a file there are none.
+    /// With the keys of a file.
     ///
     /// # Errors
     /// As [`Self::read`].
-    pub fn of(file: Option<&Path>) -> Result<Self, VaultError> {
-        let keys = file.map(Self::read).transpose()?.unwrap_or_default();
-        Ok(Self { keys: ArcSwap::from_pointee(keys), file: file.map(Path::to_owned), shared: AtomicU8::default() })
+    pub fn of(file: &Path) -> Result<Self, VaultError> {
+        Ok(Self { keys: ArcSwap::from_pointee(Self::read(file)?), file: file.to_owned(), shared: AtomicU8::default() })
     }
 
-    /// Takes the keys that the file has now; where it can't be used, those that it had stay.
+    /// Like [`Self::of`], but without keys if the file doesn't exist.
     ///
     /// # Errors
     /// As [`Self::read`].
-    pub async fn read_again(&self) -> Result<(), VaultError> {
-        let Some(file) = self.file.clone() else { return Ok(()) };
-        // The disk may not answer at all.
-        let read = tokio::task::spawn_blocking(move || Self::read(&file)).await;
-        // It panics only where this process ends.
-        let Ok(keys) = read else { return Ok(()) };
-        let keys = keys?;
+    pub fn if_present(file: &Path) -> Result<Self, VaultError> {
+        match Self::of(file) {
+            Err(error) if error.is_absence() => Ok(Self { file: file.to_owned(), ..Self::default() }),
+            read => read,
+        }
+    }
+
+    /// Where the keys are, or will be.
+    pub fn file(&self) -> &Path {
+        &self.file
+    }
+
+    /// Whether it has no key.
+    pub fn is_empty(&self) -> bool {
+        self.keys.load().is_empty()
+    }
+
+    /// Takes the keys that the file has now; where it can't be used, those that it had stay. Blocks on the disk.
+    ///
+    /// # Errors
+    /// As [`Self::read`], unless the file has never existed.
+    pub fn reload(&self) -> Result<(), VaultError> {
+        let keys = match Self::read(&self.file) {
+            Err(error) if error.is_absence() && self.is_empty() => return Ok(()),
+            read => read?,
+        };
         if ids(&keys) != self.ids() {
             tracing::info!(ids = ?ids(&keys), "the keys for secrets have changed");
             self.set_shared(None);
@@ -158,12 +185,42 @@ impl Vault {
         Ok(())
     }
 
+    /// Writes the contents of another key file above those of this file, unless this file has their first key. Returns whether it has
+    /// done so. Blocks on the disk.
+    ///
+    /// # Errors
+    /// The text has no keys, or the file can't be read or written.
+    pub fn add(&self, keys: &str) -> Result<bool, VaultError> {
+        let wrong = |why| VaultError::Wrong { path: self.file.clone(), why };
+        let failed = |source| VaultError::Read { path: self.file.clone(), source };
+        let (new, present) = (ids(&Self::parse(keys).map_err(wrong)?), Self::if_present(&self.file)?);
+        if new.first().is_some_and(|first| present.ids().contains(first)) {
+            return Ok(false);
+        }
+        let mut text = keys.to_owned();
+        if !present.is_empty() {
+            let own = std::fs::read(&self.file).map_err(failed)?;
+            text =
+                format!("{}\n{}", keys.trim_end(), text_file::decode(&own).map_err(|error| wrong(error.to_string()))?);
+        }
+        drydock_tls::write_private(&self.file, text.as_bytes()).map(|()| true).map_err(failed)
+    }
+
+    /// A key for another purpose from each of the keys, in their order. It reveals nothing about them.
+    pub fn derive(&self, purpose: &str) -> Vec<cipher::Key> {
+        let derive = |key: &Key| cipher::Key {
+            id: u32::from_be_bytes(key.id),
+            bytes: key.mac.clone().chain_update(purpose).finalize().into_bytes().into(),
+        };
+        self.keys.load().iter().map(derive).collect()
+    }
+
     /// The contents of the key file, for a controller that joins.
     ///
     /// # Errors
-    /// There is no file, or the file can't be read.
+    /// The file can't be read.
     pub async fn export(&self) -> std::io::Result<String> {
-        let bytes = tokio::fs::read(self.file.as_ref().ok_or(std::io::ErrorKind::NotFound)?).await?;
+        let bytes = tokio::fs::read(&self.file).await?;
         text_file::decode(&bytes).map(Into::into).map_err(|error| std::io::Error::other(error.to_string()))
     }
 
@@ -181,6 +238,11 @@ impl Vault {
     /// Whether it is known if the others can open what is sealed here. Until then nothing may be.
     pub fn is_compared(&self) -> bool {
         self.shared.load(Ordering::Acquire) != NOT_KNOWN
+    }
+
+    /// Whether the others are known to have the key that seals.
+    pub fn is_shared(&self) -> bool {
+        self.shared.load(Ordering::Acquire) == SHARED
     }
 
     /// Reads a file of keys: 32 bytes in base64 each, a line each.
@@ -224,7 +286,8 @@ impl Vault {
         let failed =
             || AwsError::new(Origin::Machine, ExceptionName::EncryptionFailure, "The value can't be encrypted.");
         let keys = self.keys.load();
-        let key = keys.first().ok_or_else(|| no_key(ExceptionName::EncryptionFailure))?;
+        let key =
+            keys.first().ok_or_else(|| AwsError::new(Origin::Machine, ExceptionName::EncryptionFailure, NO_KEY))?;
         let refused = |text| Err(AwsError::new(Origin::Machine, ExceptionName::EncryptionFailure, text));
         match self.shared.load(Ordering::Acquire) {
             SHARED => {}
@@ -244,12 +307,9 @@ impl Vault {
     /// Opens what was sealed for that place.
     ///
     /// # Errors
-    /// `DecryptionFailure`: there is no key, or it was sealed with another one.
+    /// `DecryptionFailure`: it was sealed with another one.
     pub fn open(&self, place: &str, sealed: &Sealed) -> Result<Vec<u8>, AwsError> {
         let keys = self.keys.load();
-        if keys.is_empty() {
-            return Err(no_key(ExceptionName::DecryptionFailure));
-        }
         let failed = || {
             let text =
                 "The value was encrypted with a key that this controller doesn't have: all need the same secrets_key.";
@@ -276,14 +336,6 @@ fn shown(id: [u8; ID_BYTES]) -> String {
 pub fn key_of(sealed: &Sealed) -> Option<String> {
     let (form, rest) = sealed.as_bytes().split_first()?;
     (*form == FORM).then(|| rest.first_chunk().copied().map(shown)).flatten()
-}
-
-fn no_key(name: ExceptionName) -> AwsError {
-    AwsError::new(
-        Origin::Machine,
-        name,
-        "The controller that handles this request (the leader, for a write) has no key for secrets: start all controllers with the same --secrets-key FILE.",
-    )
 }
 
 #[cfg(test)]
@@ -348,8 +400,28 @@ mod tests {
             let why = Vault::parse(text).err().unwrap();
             assert!(why.contains(part) && !why.contains("AAAA"), "{why}");
         }
-        let none = Vault::default();
-        assert!(none.seal("a", 0, b"x").unwrap_err().message.contains("--secrets-key"));
-        assert!(none.open("a", &Sealed::default()).unwrap_err().message.contains("--secrets-key"));
+    }
+
+    #[test]
+    fn added_keys_go_above_those_that_the_file_has() {
+        let folder = tempfile::tempdir().unwrap();
+        let own = Vault::if_present(&folder.path().join("secrets.key")).unwrap();
+        own.reload().unwrap();
+        assert!(own.is_empty() && own.add("no key").is_err());
+        assert_eq!([ONE, TWO, ONE].map(|key| own.add(key).unwrap()), [true, true, false]);
+        own.reload().unwrap();
+        assert_eq!(own.ids(), vault(&format!("{TWO}\n{ONE}")).ids());
+        std::fs::remove_file(own.file()).unwrap();
+        assert!(own.reload().is_err() && !own.is_empty());
+    }
+
+    #[test]
+    fn a_derived_key_is_the_hmac_of_its_purpose() {
+        let derived = vault(ONE).derive("drydock disk").remove(0);
+        assert_eq!(vec![derived.name()], vault(ONE).ids());
+        assert_eq!(
+            drydock_kit::hex(&derived.bytes),
+            "1074f37d4fd7782f340aced53a353b236aeae5e7ec63b3c0d522b4e2c6e370d4"
+        );
     }
 }

@@ -22,7 +22,7 @@ pub(super) fn link() -> Link {
     Link { package: "lambda", method: MethodFilter::GET, route: format!("{PATH}{{token}}"), body_bytes_max: 0 }
 }
 
-/// `None` if there is no zip, no AWS port or no key for secrets.
+/// `None` if there is no zip, no AWS port or no usable key for secrets.
 fn url(host: &dyn Host, sha256: &str, size: i64) -> Option<String> {
     let size = u64::try_from(size).ok().filter(|size| *size > 0)?;
     let digest = format!("sha256:{}", hex(&STANDARD.decode(sha256).ok()?));

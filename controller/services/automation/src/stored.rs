@@ -44,7 +44,7 @@ pub(crate) const KINDS: &[Kind] = &[
         name: "Name",
         settings: &[
             Setting::at("Policy", "it applies only to tasks and automation"),
-            Setting::at("KmsKeyIdentifier", "events aren't encrypted"),
+            Setting::at("KmsKeyIdentifier", "events aren't encrypted with that key"),
             Setting::at("LogConfig.Level", "the bus writes no logs").unless(&["OFF"]),
         ],
     },

@@ -49,7 +49,6 @@ pub fn distribution(finder: &Finder<'_>, scope: &Scope, frontend: &Frontend) -> 
         error_pages: config.custom_error_responses.items.iter().filter_map(error_page).collect(),
         invalidations: frontend.invalidations.clone(),
         skips_unsupported: false,
-        has_only_http: false,
     })
 }
 

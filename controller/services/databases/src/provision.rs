@@ -117,7 +117,7 @@ pub(crate) fn on_leader(leader: &Leader<'_>, write: &mut Write<'_>) -> Result<()
 }
 
 impl Order {
-    /// `None` if the write needs no provision. During an upgrade, or without a key for secrets, new resources are only recorded.
+    /// `None` if the write needs no provision. During an upgrade, new resources are only recorded.
     fn of(leader: &Leader<'_>, package: &str, operation: &str, fields: &Members) -> Result<Option<Self>, AwsError> {
         let Query { state, scope, .. } = leader.query;
         let order = match package {
@@ -134,9 +134,7 @@ impl Order {
         // Some operations lower these fields only in `apply`.
         engines::ANY_CASE.iter().for_each(|field| rds::lowered(&mut given, field));
         let order = order(state, scope, operation, &given)?;
-        let may_record = operation.starts_with("Create") && state.settings().managed_engines != Engines::Run;
-        let is_wanted =
-            if order.needs_keys() { leader.keyring.has_key() || !may_record } else { order.engine.is_some() };
+        let is_wanted = order.needs_keys() || order.engine.is_some();
         Ok(is_wanted.then_some(order))
     }
 

@@ -30,9 +30,9 @@ fn clients(actions: &[Action]) -> impl Iterator<Item = &Client> {
     actions.iter().filter_map(|action| action.authenticate_oidc_config.as_ref())
 }
 
-/// Replaces each secret with its sealed form. Without a key, and until an upgrade is finished, the secret is dropped.
+/// Replaces each secret with its sealed form. Until an upgrade is finished, the secret is dropped.
 pub(crate) fn seal(leader: &Leader<'_>, actions: &mut [Action]) -> Result<(), AwsError> {
-    let can_keep = leader.state.next_schema(0) >= SCHEMA_FAIR_STORES && leader.keyring.has_key();
+    let can_keep = leader.state.next_schema(0) >= SCHEMA_FAIR_STORES;
     for client in actions.iter_mut().filter_map(|action| action.authenticate_oidc_config.as_mut()) {
         let secret = client.client_secret.take().filter(|secret| !secret.is_empty());
         if secret.is_none() && !client.use_existing_client_secret() {

@@ -7,9 +7,6 @@ use crate::{AwsError, ExceptionName, Origin, Scope, State};
 
 /// Keeps values out of the log. A value opens only for the place for which it was sealed.
 pub trait Keyring {
-    /// Whether there is a key to seal with.
-    fn has_key(&self) -> bool;
-
     /// Encrypts a value. The same place, nonce and value give the same bytes.
     ///
     /// # Errors
@@ -59,10 +56,6 @@ pub enum CertificateFlaw {
 pub struct MockKeyring(pub u128);
 
 impl Keyring for MockKeyring {
-    fn has_key(&self) -> bool {
-        true
-    }
-
     // A reversed value lets tests see that the value itself has stayed out of the log.
     fn seal(&self, _: &str, _: u128, value: &[u8]) -> Result<Sealed, AwsError> {
         Ok(Sealed::new(value.iter().rev().copied().collect::<Vec<_>>()))

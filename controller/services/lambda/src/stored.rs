@@ -31,7 +31,7 @@ pub(crate) const KINDS: &[Kind] = &[
         id: "EventSourceMappingArn",
         name: "UUID",
         settings: &[
-            Setting::at("KMSKeyArn", "the filters aren't encrypted"),
+            Setting::at("KMSKeyArn", "the filters aren't encrypted with that key"),
             Setting::at("ParallelizationFactor", "each shard has one batch at a time").unless(&["1"]),
             Setting::at("MetricsConfig", "the mapping has no metrics"),
             Setting::at("ProvisionedPollerConfig", "the number of pollers doesn't change"),

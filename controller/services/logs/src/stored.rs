@@ -37,7 +37,7 @@ pub(crate) const KINDS: &[Kind] = &[
         id: "DeliveryStreamARN",
         name: "DeliveryStreamName",
         settings: &[
-            Setting::at("DeliveryStreamEncryptionConfiguration.KeyType", "the records aren't encrypted"),
+            Setting::at("DeliveryStreamEncryptionConfiguration.KeyType", "the records aren't encrypted with that key"),
             Setting::at(
                 "EncryptionConfiguration.KMSEncryptionConfig",
                 "the objects get the bucket's own encryption settings",

@@ -10,7 +10,7 @@ pub(crate) const KINDS: &[Kind] = &[
         source: Source::Function(queues),
         id: "QueueArn",
         name: "Name",
-        settings: &[Setting::at("KmsMasterKeyId", "messages aren't encrypted")],
+        settings: &[Setting::at("KmsMasterKeyId", "messages aren't encrypted with that key")],
     },
     Kind {
         resource_type: "AWS::SNS::Topic",
@@ -18,7 +18,7 @@ pub(crate) const KINDS: &[Kind] = &[
         id: "TopicArn",
         name: "Name",
         settings: &[
-            Setting::at("KmsMasterKeyId", "messages aren't encrypted"),
+            Setting::at("KmsMasterKeyId", "messages aren't encrypted with that key"),
             Setting::at("ArchivePolicy", "no message is archived").unless(&["{}"]),
             Setting::at("DataProtectionPolicy", "no message is masked or blocked"),
         ],

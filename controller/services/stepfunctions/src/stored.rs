@@ -11,7 +11,7 @@ pub(crate) const KINDS: &[Kind] = &[Kind {
     name: "name",
     settings: &[
         Setting::at("definition", "it needs a feature that Drydock lacks, which StartExecution names"),
-        Setting::at("encryptionConfiguration.kmsKeyId", "executions aren't encrypted"),
+        Setting::at("encryptionConfiguration.kmsKeyId", "executions aren't encrypted with that key"),
     ],
 }];
 

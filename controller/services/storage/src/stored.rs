@@ -15,7 +15,7 @@ pub(crate) const KINDS: &[Kind] = &[
             Setting::at("Logging", "no access is logged"),
             Setting::at("Replication", "no object is copied"),
             Setting::at("Website", "no website is served"),
-            Setting::at("Encryption", "the objects aren't encrypted").unless(&["AES256"]),
+            Setting::at("Encryption", "the objects aren't encrypted with that key").unless(&["AES256"]),
         ],
     },
     Kind {
@@ -24,7 +24,7 @@ pub(crate) const KINDS: &[Kind] = &[
         id: "TableName",
         name: "TableName",
         settings: &[
-            Setting::at("SSEDescription", "the items aren't encrypted"),
+            Setting::at("SSEDescription", "the items aren't encrypted with that key"),
             Setting::at("PointInTimeRecoveryStatus", "no backup is taken").unless(&["DISABLED"]),
         ],
     },
@@ -35,7 +35,7 @@ pub(crate) const KINDS: &[Kind] = &[
         name: "repositoryName",
         settings: &[
             Setting::at("imageScanningConfiguration", "no image is scanned"),
-            Setting::at("encryptionConfiguration", "the images aren't encrypted").unless(&["AES256"]),
+            Setting::at("encryptionConfiguration", "the images aren't encrypted with that key").unless(&["AES256"]),
         ],
     },
     Kind {

@@ -10,7 +10,7 @@ pub(crate) const KINDS: &[Kind] = &[Kind {
     id: "StreamName",
     name: "StreamName",
     settings: &[
-        Setting::at("KeyId", "the records aren't encrypted"),
+        Setting::at("KeyId", "the records aren't encrypted with that key"),
         Setting::at("EnhancedMonitoring", "shards have no metrics"),
         Setting::at("WarmThroughput", "no throughput is reserved or limited"),
     ],

@@ -143,7 +143,7 @@ impl Links {
         self.0.open.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Replaces all links, so that they use this controller's first certificate. Forwarded requests finish on the old connections.
+    /// Replaces all links, as for this controller's first certificate. Forwarded requests finish on the old connections.
     pub(crate) fn reopen(&self) {
         self.lock().clear();
         self.refresh();

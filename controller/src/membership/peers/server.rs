@@ -6,18 +6,21 @@ use bytes::Bytes;
 use drydock_consensus::{Handle, RaftId, SnapshotReader};
 use drydock_proto::raft::peer_server::Peer;
 use drydock_proto::raft::{
-    FetchSnapshotRequest, ForwardRequest, ForwardResponse, IdentifyRequest, IdentifyResponse, Measurements, PeerClosed,
-    PeerHello, PeerMessage, ShareResponse, SnapshotChunk, forward_response, peer_message,
+    FetchKeysRequest, FetchKeysResponse, FetchSnapshotRequest, ForwardRequest, ForwardResponse, GetPublicKeyRequest,
+    GetPublicKeyResponse, IdentifyRequest, IdentifyResponse, Measurements, PeerClosed, PeerHello, PeerMessage,
+    ShareResponse, SnapshotChunk, forward_response, peer_message,
 };
 use drydock_state::Outcome;
+use drydock_state::command::SCHEMA_SEALED;
 use tokio::sync::{mpsc, oneshot};
 use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::sync::CancellationToken;
 use tonic::metadata::MetadataValue;
-use tonic::{Request, Response, Status, Streaming};
+use tonic::{Code, Request, Response, Status, Streaming};
 
 use super::{DISMISSED_KEY, Dismissed, Links, from_hex, hex};
 use crate::access::connections::Remote;
+use crate::core::Core;
 use crate::limits::{PEER_HELLO_MAX, SNAPSHOT_PART_BYTES, SNAPSHOT_PARTS_AHEAD_MAX};
 use crate::membership::members::Directory;
 use crate::requests::forward::Forwarded;
@@ -79,6 +82,25 @@ impl PeerService {
         }
     }
 
+    /// A controller that may lack the cluster's key asks for it before it takes a peer's entries, so that it can encrypt them all.
+    async fn fetch_keys_first(&self, peer: RaftId, feature_level: u32) -> Result<(), Status> {
+        let core = self.core()?;
+        let may_lack_key = core.vault.is_empty() || core.view.now().state.epoch() == 0;
+        if core.disk.keys.is_given || !may_lack_key || feature_level < SCHEMA_SEALED {
+            return Ok(());
+        }
+        match Box::pin(core.fetch_keys(peer)).await {
+            Err(status) if status.code() == Code::Unavailable && core.vault.is_empty() => return Err(status),
+            Err(status) => tracing::debug!(peer, reason = status.message(), "the key for secrets can't be fetched"),
+            Ok(()) => {}
+        }
+        Ok(())
+    }
+
+    fn core(&self) -> Result<&Arc<Core>, Status> {
+        self.forwarded.core().ok_or_else(|| Status::unavailable("starting"))
+    }
+
     fn check_fingerprint(&self, fingerprint: &str) -> Result<(), Status> {
         let us = self.links.credentials().ok_or_else(|| Status::unavailable("starting"))?;
         if fingerprint == hex(us.fingerprint) {
@@ -98,6 +120,7 @@ impl Peer for PeerService {
             return Err(Status::permission_denied(format!("the certificate isn't that of controller {from}")));
         }
         self.links.heard_of(from, &peer_address, feature_level);
+        self.fetch_keys_first(from, feature_level).await?;
         let mut members = self.directory.subscribe();
         loop {
             let message = tokio::select! {
@@ -142,15 +165,24 @@ impl Peer for PeerService {
     }
 
     async fn share(&self, request: Request<Measurements>) -> Result<Response<ShareResponse>, Status> {
-        let core = self.forwarded.core().ok_or_else(|| Status::unavailable("starting"))?;
+        let core = self.core()?;
         core.services.cloudwatch.write().take(&core.view.now().state, request.get_ref());
         core.services.traces.take(request.get_ref());
         core.access.calls.take(&request.get_ref().calls, core.clock.now_ms());
         Ok(Response::new(ShareResponse {}))
     }
 
+    async fn fetch_keys(&self, request: Request<FetchKeysRequest>) -> Result<Response<FetchKeysResponse>, Status> {
+        self.check_fingerprint(&request.get_ref().fingerprint)?;
+        self.core()?.hand_over_keys(request.get_ref()).await.map(Response::new)
+    }
+
+    async fn get_public_key(&self, _: Request<GetPublicKeyRequest>) -> Result<Response<GetPublicKeyResponse>, Status> {
+        self.core()?.public_key().map(Response::new)
+    }
+
     async fn identify(&self, request: Request<IdentifyRequest>) -> Result<Response<IdentifyResponse>, Status> {
-        let core = self.forwarded.core().ok_or_else(|| Status::unavailable("starting"))?;
+        let core = self.core()?;
         if request.get_ref().check_disk {
             core.disk.probe.check().await;
         }

@@ -1,15 +1,15 @@
-//! A backup for whoever asks: the state and its blobs as a file that needs nothing beside it, made while its client takes it. It is of an
-//! immutable version, so that nobody waits for it. What parameters and secrets hold stays sealed; everything else is what the same
-//! port answers anyway.
+//! A backup for whoever asks: the state and its blobs as a file that needs only the key for secrets, made and encrypted while its client
+//! takes it. It is of an immutable version, so that nobody waits for it.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use drydock_consensus::snapshot::Walk;
 use drydock_consensus::snapshot::archive::Packing;
+use drydock_consensus::snapshot::envelope::{FileKey, TooLong};
 use drydock_controller_hooks::host::vault;
 use drydock_controller_hooks::host::view::Version;
-use drydock_proto::control::{BackupHeader, BackupPart};
+use drydock_proto::control::{BackupEncryption, BackupHeader, BackupPart};
 use drydock_state::query::timestamp;
 use futures_util::stream::{BoxStream, StreamExt as _};
 use prost::Message as _;
@@ -21,6 +21,7 @@ use tonic::Status;
 use crate::blobs;
 use crate::control::status::VERSION;
 use crate::core::Core;
+use crate::keys::backups;
 use crate::limits::{BACKUP_PARTS_AHEAD_MAX, BACKUP_STALL_MAX};
 use crate::membership::peers::hex;
 
@@ -33,17 +34,19 @@ pub(crate) async fn backup(
     version: Arc<Version>,
     include_blobs: bool,
     permit: OwnedSemaphorePermit,
-) -> Parts {
+) -> Result<Parts, Status> {
+    let key = backups::new_key(&core)?;
     let hold = blobs::backup::hold(&core).await;
     let (parts, receiver) = mpsc::channel(BACKUP_PARTS_AHEAD_MAX);
     let client = Client { parts, runtime: Handle::current() };
     // A thread of the blocking pool: it waits for the walk, and for the client.
     tokio::task::spawn_blocking(move || {
         let _held = (permit, hold);
-        let last = write(&core, &version, include_blobs, &client);
-        let _ = client.send(last.map(|missing_blobs| BackupPart { data: Vec::new(), last: true, missing_blobs }));
+        let last = write(&core, &version, include_blobs, key, &client);
+        let _ =
+            client.send(last.map(|missing_blobs| BackupPart { last: true, missing_blobs, ..BackupPart::default() }));
     });
-    ReceiverStream::new(receiver).boxed()
+    Ok(ReceiverStream::new(receiver).boxed())
 }
 
 struct Client {
@@ -62,29 +65,54 @@ impl Client {
     }
 }
 
-/// Sends the file, and returns how many blobs it lacks. Without blobs, the file has the format that earlier releases can restore.
-fn write(core: &Core, version: &Version, include_blobs: bool, client: &Client) -> Result<u64, Status> {
-    let (state, referenced) = (version.state.clone(), drydock_kit::blobs::digests(&version.state));
-    let header = BackupHeader { blobs: Some(referenced.len() as u64), ..header(core, version) };
+/// Sends the file, and returns how many blobs it lacks.
+fn write(
+    core: &Core,
+    version: &Version,
+    include_blobs: bool,
+    (encryption, key): (BackupEncryption, FileKey),
+    client: &Client,
+) -> Result<u64, Status> {
+    let referenced = drydock_kit::blobs::digests(&version.state);
+    let header =
+        BackupHeader { blobs: Some(referenced.len() as u64), encryption: Some(encryption), ..header(core, version) };
+    let (mut encrypting, data) = backups::begin(&header, &key);
+    client.send(Ok(BackupPart { data, file_key: key.to_vec(), ..BackupPart::default() }))?;
+    let too_long = |error: TooLong| Status::out_of_range(error.to_string());
+    let mut send = |piece: Vec<u8>| client.send_data(encrypting.encrypt(&piece).map_err(too_long)?);
+    let missing = pack(core, version, &header, include_blobs.then_some(&referenced), &mut send)?;
+    client.send_data(encrypting.end().map_err(too_long)?)?;
+    Ok(missing)
+}
+
+/// Sends the pieces of the archive in plain text, and returns how many of the `included` blobs it lacks.
+fn pack(
+    core: &Core,
+    version: &Version,
+    header: &BackupHeader,
+    included: Option<&BTreeSet<String>>,
+    send: &mut dyn FnMut(Vec<u8>) -> Result<(), Status>,
+) -> Result<u64, Status> {
+    let (state, runtime) = (version.state.clone(), Handle::current());
     let walk = Walk::begin(version.index, move |take| state.export().all(take));
     let mut packing = Packing::new(header.encode_to_vec(), Box::new(walk));
-    let attachments = (include_blobs && !referenced.is_empty()).then(|| packing.attach());
+    let attachments = included.map(|referenced| (packing.attach(), referenced));
     for data in packing {
-        client.send_data(data.map_err(|halt| Status::internal(halt.to_string()))?)?;
+        send(data.map_err(|halt| Status::internal(halt.to_string()))?)?;
     }
-    let Some(mut attachments) = attachments else { return Ok(0) };
+    let Some((mut attachments, referenced)) = attachments else { return Ok(0) };
     let (mut missing, failed) =
         (0, |error: drydock_controller_hooks::host::blobs::BlobError| Status::unavailable(error.to_string()));
-    for digest in blobs::backup::in_order(core, &referenced) {
-        let Some(mut parts) = client.runtime.block_on(blobs::backup::pack(core, digest)).map_err(failed)? else {
+    for digest in blobs::backup::in_order(core, referenced) {
+        let Some(mut parts) = runtime.block_on(blobs::backup::pack(core, digest)).map_err(failed)? else {
             missing += 1;
             continue;
         };
-        while let Some(attachment) = client.runtime.block_on(parts.next()) {
-            client.send_data(attachments.pack(&attachment.map_err(failed)?))?;
+        while let Some(attachment) = runtime.block_on(parts.next()) {
+            send(attachments.pack(&attachment.map_err(failed)?))?;
         }
     }
-    client.send_data(attachments.end())?;
+    send(attachments.end())?;
     Ok(missing)
 }
 
@@ -102,6 +130,7 @@ fn header(core: &Core, version: &Version) -> BackupHeader {
         secrets_keys: keys.into_iter().collect(),
         controllers: members.by_id.keys().chain(&members.removed).copied().collect(),
         blobs: None,
+        encryption: None,
         omitted: drydock_kit::local_data::all(&version.state),
     }
 }

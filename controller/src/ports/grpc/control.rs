@@ -285,7 +285,7 @@ impl Control for ControlApi {
         let permit = permit.map_err(|_| {
             Status::resource_exhausted(format!("{BACKUPS_MAX} backups are being made already; try again later"))
         })?;
-        let parts = backup::backup(Arc::clone(&self.core), version, request.get_ref().include_blobs, permit).await;
+        let parts = backup::backup(Arc::clone(&self.core), version, request.get_ref().include_blobs, permit).await?;
         self.recorded("Backup", &request, "", Ok(parts.take_until(self.stop.clone().cancelled_owned()).boxed()))
     }
 }

@@ -141,9 +141,6 @@ fn a_request_that_the_distribution_does_not_take_gets_its_own_response() {
     assert_eq!(status(&with(ViewerProtocol::RedirectToHttps), "GET /", &[]), 301);
     assert_eq!(status(&with(ViewerProtocol::RedirectToHttps), "POST /", &[]), 307);
     assert_eq!(status(&with(ViewerProtocol::HttpsOnly), "GET /", &[RELAYED]), 0);
-    let without_authority = edge::Distribution { has_only_http: true, ..with(ViewerProtocol::RedirectToHttps) };
-    assert_eq!(status(&without_authority, "GET /", &["x-drydock-plain: without TLS"]), 0);
-    assert_eq!(status(&without_authority, "GET /", &[]), 301);
 }
 
 #[test]

@@ -50,7 +50,7 @@ impl<'a> Viewer<'a> {
             None => request.headers.get(HOST).map_or(Ok(""), HeaderValue::to_str).ok()?,
         };
         let host = std::str::from_utf8(split_port(authority.as_bytes()).0).ok()?;
-        let is_relayed = (has_tls || row.has_only_http) && request.headers.contains_key(PLAIN_HEADER);
+        let is_relayed = has_tls && request.headers.contains_key(PLAIN_HEADER);
         let own_name = Cow::Borrowed(row.dns_name.as_str());
         let (name, is_local) = if host.parse::<IpAddr>().is_ok() || host == row.dns_name {
             (own_name, host != row.dns_name)

@@ -1,0 +1,116 @@
+//! The life of the cluster's key for secrets on one controller: where it comes from, and what it encrypts on the disk.
+//!
+//! The first leader of a cluster makes the key, unless it was given one. The others get it with their token or by a [`handover`]. A key
+//! file only ever gains keys here, and no key is made while any data needs another.
+
+pub(crate) mod backups;
+pub(crate) mod folder;
+pub(crate) mod handover;
+
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
+
+use drydock_consensus::Cipher;
+use drydock_controller_hooks::host::vault::{Vault, VaultError, make_secrets_key};
+use rustix::io::Errno;
+use tokio::sync::Notify;
+
+use self::folder::{FolderKeys, KeyError};
+use crate::config::Config;
+use crate::core::Core;
+
+/// The key for secrets in the data folder, unless the configuration names a file.
+pub(crate) const SECRETS_KEY: &str = "secrets.key";
+
+/// Where a controller has its key for secrets.
+pub(crate) fn file_of(config: &Config) -> PathBuf {
+    config.secrets_key.clone().unwrap_or_else(|| config.data_dir.join(SECRETS_KEY))
+}
+
+/// One controller's part, beside its [`Vault`].
+pub(crate) struct Keeper {
+    /// The lock is also held while the key file is written.
+    folder: Mutex<FolderKeys>,
+    pub(crate) cipher: Cipher,
+    /// The operator has named the key file, so this controller never writes it.
+    pub(crate) is_given: bool,
+    /// No earlier release has run on the folder, so its encryption needn't wait for the end of an upgrade.
+    is_new: bool,
+    /// Notified when this controller has got a key.
+    pub(crate) arrived: Notify,
+    /// The private key to which a handover is encrypted. It ends with the process.
+    receiving_key: OnceLock<Vec<u8>>,
+}
+
+impl Keeper {
+    /// Reads the key file, and makes sure that it has the keys of the data folder.
+    pub(crate) fn open(config: &Config, is_new: bool) -> Result<(Self, Vault), KeyError> {
+        if is_new {
+            FolderKeys::forget(&config.data_dir);
+        }
+        let (mut folder, file) = (FolderKeys::read(&config.data_dir)?, file_of(config));
+        let is_given = config.secrets_key.is_some();
+        let vault = folder.unlock(&file)?;
+        if is_given && vault.is_empty() {
+            return Err(VaultError::Read { path: file, source: Errno::NOENT.into() }.into());
+        }
+        if is_new && !folder.is_sealed() {
+            folder.seal_with_first(&vault)?;
+        }
+        folder.note_file(&vault)?;
+        let (cipher, folder) = (folder.cipher().clone(), Mutex::new(folder));
+        Ok((Self { folder, cipher, is_given, is_new, arrived: Notify::new(), receiving_key: OnceLock::new() }, vault))
+    }
+
+    fn folder(&self) -> MutexGuard<'_, FolderKeys> {
+        self.folder.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// These block on the disk, but only when a key is new.
+impl Core {
+    /// Makes the cluster's key, as its leader, unless this controller has one.
+    pub(crate) fn make_key(&self) -> Result<(), KeyError> {
+        let mut folder = self.disk.keys.folder();
+        if self.vault.is_empty() {
+            let file = self.vault.file();
+            make_secrets_key(file).map_err(KeyError::Write)?;
+            self.take_key_file(&mut folder)?;
+            tracing::info!(file = %file.display(), "made the cluster's key for secrets: keep a copy, because backups need it");
+            // A controller without a key asks for it whenever a stream opens, before it stores any entry.
+            self.links.reopen();
+        }
+        Ok(())
+    }
+
+    /// Puts the contents of another controller's key file above this controller's keys.
+    fn add_keys(&self, keys: &str) -> Result<(), KeyError> {
+        let mut folder = self.disk.keys.folder();
+        if self.vault.add(keys)? {
+            self.take_key_file(&mut folder)?;
+            tracing::info!(file = %self.vault.file().display(), "received the cluster's key for secrets");
+        }
+        Ok(())
+    }
+
+    fn take_key_file(&self, folder: &mut FolderKeys) -> Result<(), KeyError> {
+        self.vault.reload()?;
+        self.disk.keys.arrived.notify_one();
+        folder.learn(&self.vault);
+        if self.disk.keys.is_new { folder.seal_with_first(&self.vault) } else { Ok(()) }
+    }
+
+    /// Lets the disk follow the key file. A key that `is_shared` encrypts from now on, unless an earlier release may still return.
+    pub(crate) fn update_disk_key(&self, is_shared: bool) -> Result<(), KeyError> {
+        let mut folder = self.disk.keys.folder();
+        folder.learn(&self.vault);
+        let is_due = folder.is_sealed() || self.view.now().state.schema() >= drydock_state::command::SCHEMA_SEALED;
+        if is_shared && is_due { folder.seal_with_first(&self.vault) } else { Ok(()) }
+    }
+}
+
+/// The key files that commands try for a data folder: its own, and that of a cluster of `drydock up`.
+pub(crate) fn usual_files(data: &Path) -> [PathBuf; 2] {
+    let absolute = std::path::absolute(data).unwrap_or_else(|_| data.to_owned());
+    [data.join(SECRETS_KEY), absolute.with_file_name(SECRETS_KEY)]
+}
