@@ -59,6 +59,10 @@ pub struct ControllerFlags {
     /// first controller.
     #[arg(long, conflicts_with_all = ["join", "initial"])]
     init: bool,
+    /// Lets the controller of an open cluster listen beyond loopback. Anybody who reaches its ports then controls the cluster and its
+    /// machines, and nothing is encrypted.
+    #[arg(long)]
+    insecure: bool,
     /// The API's address [default: 127.0.0.1:7700].
     #[arg(long, value_name = "ADDRESS:PORT")]
     listen: Option<SocketAddr>,
@@ -154,6 +158,10 @@ pub struct AgentFlags {
     /// The container runtime [default: auto].
     #[arg(long, value_enum)]
     runtime: Option<Runtime>,
+    /// The address at which tasks in bridge mode publish their ports, such as 0.0.0.0 for all addresses. Load balancers on other machines
+    /// don't need this, but Cloud Map and Service Connect do [default: 127.0.0.1].
+    #[arg(long, value_name = "ADDRESS")]
+    bind_ip: Option<IpAddr>,
     /// The CPU units offered to tasks, at 1024 per vCPU [default: the whole machine].
     #[arg(long, value_name = "UNITS")]
     cpu: Option<u32>,
@@ -212,6 +220,9 @@ pub struct EdgeFlags {
     /// The address that serves /metrics, such as 127.0.0.1:7703 [default: off].
     #[arg(long, value_name = "ADDRESS:PORT")]
     metrics: Option<SocketAddr>,
+    /// Lets --metrics, and the --tunnel of an open cluster, listen beyond loopback. Anybody who reaches them can then use them.
+    #[arg(long)]
+    insecure: bool,
     /// A folder for access logs in AWS's format, with a file for each load balancer and day [default: off].
     #[arg(long, value_name = "FOLDER")]
     access_logs: Option<PathBuf>,
@@ -436,6 +447,7 @@ fn controller_config(mut flags: ControllerFlags) -> Result<ControllerConfig, Fai
     }
     config.join = flags.join.or(config.join);
     config.trust.init = flags.init;
+    config.trust.insecure |= flags.insecure;
     config.trust.token = flags.token.read(Role::Controller, &config.data_dir)?;
     config.region = flags.region.unwrap_or(config.region);
     config.account_id = flags.account_id.unwrap_or(config.account_id);
@@ -479,6 +491,7 @@ fn agent_config(flags: AgentFlags, options: &Options) -> Result<AgentConfig, Fai
         Some(Runtime::Simulated) => RuntimeChoice::Simulated,
         None => config.runtime,
     };
+    config.docker.bind_ip = flags.bind_ip.map_or(config.docker.bind_ip, |address| address.to_string());
     config.cpu = flags.cpu.or(config.cpu);
     config.memory_mib = flags.memory.or(config.memory_mib);
     config.availability_zone = flags.availability_zone.unwrap_or(config.availability_zone);
@@ -513,6 +526,7 @@ fn edge_config(flags: EdgeFlags, options: &Options) -> Result<EdgeConfig, Failur
     config.listen.extend(flags.listen);
     config.tunnel = flags.tunnel.or(config.tunnel);
     config.metrics = flags.metrics.or(config.metrics);
+    config.insecure |= flags.insecure;
     config.access_logs = flags.access_logs.or(config.access_logs);
     config.never_resend |= flags.never_resend;
     config.threads = flags.threads.or(config.threads);

@@ -88,6 +88,8 @@ pub struct Trust {
     pub token: Option<drydock_tls::Token>,
     /// Refuses to close the cluster. `drydock up` sets this, because it starts members without tokens.
     pub stay_open: bool,
+    /// Lets the controller of an open cluster listen beyond loopback.
+    pub insecure: bool,
 }
 
 /// One listening address and how others reach it.
@@ -117,6 +119,9 @@ pub struct AwsPort {
     /// A PEM file with a certificate chain and its key, for HTTPS. Absent: the controller's own certificate, once trust is enabled.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate: Option<PathBuf>,
+    /// Whether a closed cluster takes credentials from other machines without TLS, as it must behind a proxy that ends TLS.
+    #[serde(default)]
+    pub allow_http: bool,
     /// Whether AWS's token buckets are on: per region and group of operations, of this controller alone.
     #[serde(default)]
     pub throttling: bool,
@@ -162,6 +167,7 @@ impl AwsPort {
             reset: false,
             require_signature: None,
             certificate: None,
+            allow_http: false,
             throttling: false,
             fallback_endpoint: None,
             service_endpoints: BTreeMap::new(),
@@ -261,6 +267,18 @@ impl Config {
     /// The first listen address that other machines can reach.
     pub(crate) fn reachable_address(&self) -> Option<SocketAddr> {
         self.listen_addresses().find(|address| !address.ip().is_loopback())
+    }
+
+    /// Refuses to open a cluster to other machines, unless the operator has asked for that.
+    pub(crate) fn check_exposure(&self, is_closed: bool) -> Result<(), ConfigError> {
+        let Some(address) = self.reachable_address().filter(|_| !is_closed && !self.trust.insecure) else {
+            return Ok(());
+        };
+        Err(ConfigError(format!(
+            "this cluster is open, so anybody who reaches {address} could read its secrets and run containers. Either use a closed \
+             cluster: found one with --init, or join one with a token. Or, on a network that you trust, give --insecure \
+             (`trust.insecure` in the file). An existing cluster needs that until you have closed it with `drydock trust`"
+        )))
     }
 
     /// The names and addresses for this controller's certificate.
@@ -490,6 +508,22 @@ mod tests {
         };
         assert_eq!(with_aws([0, 0, 0, 0]), Some(([0, 0, 0, 0], 4566).into()));
         assert_eq!(with_aws([127, 0, 0, 1]), None);
+    }
+
+    #[test]
+    fn an_open_cluster_leaves_loopback_only_if_asked() {
+        assert_eq!(config().check_exposure(false), Ok(()));
+        let ports: [fn(&mut Config) -> &mut std::net::SocketAddr; 3] =
+            [|c| &mut c.api.listen, |c| &mut c.peer.listen, |c| &mut c.aws.insert(AwsPort::at(c.api.listen)).listen];
+        for (port, address) in ports.into_iter().zip(["10.0.0.1:1", "[::]:1", "0.0.0.0:1"]) {
+            let mut exposed = config();
+            *port(&mut exposed) = address.parse().unwrap();
+            let refusal = exposed.check_exposure(false).unwrap_err().to_string();
+            assert!([address, "--init", "--insecure"].iter().all(|word| refusal.contains(word)), "{refusal}");
+            assert_eq!(exposed.check_exposure(true), Ok(()));
+            exposed.trust.insecure = true;
+            assert_eq!(exposed.check_exposure(false), Ok(()));
+        }
     }
 
     #[test]

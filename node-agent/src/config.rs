@@ -168,7 +168,7 @@ pub struct DockerConfig {
     /// Addresses of this machine for tasks that ask for a public one (`assignPublicIp`), as a range. Default: there are none.
     #[serde(deserialize_with = "range")]
     pub public_addresses: Option<Cidr>,
-    /// Address of the host on which bridge mode publishes ports.
+    /// Address of the host on which bridge mode publishes ports. Load balancers on other machines need only loopback.
     pub bind_ip: String,
     /// The abstract socket of who listens on fixed ports for all agents of this engine, which `drydock up` gives to its own.
     /// Default: Docker publishes them.
@@ -306,7 +306,7 @@ impl Default for DockerConfig {
             network_helper: true,
             parallel_networks: None,
             public_addresses: None,
-            bind_ip: "0.0.0.0".into(),
+            bind_ip: "127.0.0.1".into(),
             port_forwarder: None,
             efs_folder: None,
             volumes_folder: None,
@@ -334,6 +334,9 @@ impl Config {
         }
         if let Some(bad) = self.machine.as_ref().filter(|name| name.is_empty() || name.contains([' ', ':', '/'])) {
             return wrong(&format!("machine: {bad:?} is no host name or IPv4 address"));
+        }
+        if self.docker.bind_ip.parse::<std::net::IpAddr>().is_err() {
+            return wrong(&format!("docker.bind_ip: {:?} is no IP address", self.docker.bind_ip));
         }
         if self.cpu == Some(0) || self.memory_mib == Some(0) {
             return wrong("cpu and memory_mib: more than 0, or leave them out");

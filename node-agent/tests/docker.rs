@@ -233,7 +233,7 @@ async fn bridge_mode_publishes_ports() {
     let task = task("bridge", vec![web, client], |_| ());
     let started = up(&runtime, &task.container(0)).await;
     let [binding] = started.network_bindings.as_slice() else { panic!("{:?}", started.network_bindings) };
-    assert_eq!((binding.bind_ip(), binding.container_port()), ("0.0.0.0", 8_080));
+    assert_eq!((binding.bind_ip(), binding.container_port()), ("127.0.0.1", 8_080));
     assert!(binding.host_port() > 0);
     // A link leads from one container to the other.
     let client = up(&runtime, &task.container(1)).await;

@@ -283,6 +283,8 @@ fn check_name(directory: &Directory, id: RaftId, config: &Config) -> Result<(), 
 async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunError> {
     let addresses = Addresses::of(config, listeners)?;
     let (identity, start) = first_or_again(config, &addresses).await?;
+    // A closed cluster has by now told a joining controller that it lacks a token, and the log is still untouched.
+    config.check_exposure(drydock_tls::PROCESS.is_required())?;
     let founds = matches!(start, Start::Bootstrap(_));
     let member = addresses.announcement(identity.raft_id, &config.name);
     let (directory, metrics, store) = (Directory::new(member.clone()), Metrics::new(), store_of(config.log_store));

@@ -25,6 +25,8 @@ pub struct Config {
     pub tunnel: Option<SocketAddr>,
     /// Where `/metrics` is. Default: nowhere.
     pub metrics: Option<SocketAddr>,
+    /// Lets `metrics`, and the `tunnel` of an open cluster, listen beyond loopback. Neither then asks who is calling.
+    pub insecure: bool,
     /// Folder for access logs, a file for each load balancer and day. Default: there are none.
     pub access_logs: Option<PathBuf>,
     /// As on AWS, a request fails if its target can't be reached or has just closed the connection. Default: the request is retried.
@@ -82,6 +84,7 @@ impl Default for Config {
             listen: Vec::new(),
             tunnel: None,
             metrics: None,
+            insecure: false,
             access_logs: None,
             never_resend: false,
             threads: None,
@@ -109,7 +112,27 @@ impl Config {
         if self.tunnel.is_some_and(|at| at.port() == 0) {
             return Err(EdgeError::Config("tunnel: other edges must know its port, so it can't be 0".to_owned()));
         }
+        if let Some(address) = self.unasked(self.metrics) {
+            return Err(EdgeError::Config(format!(
+                "metrics: anybody who reaches {address} could read them, because they need no key. Use a loopback address or, on a \
+                 network that you trust, give --insecure (`insecure` in the file)"
+            )));
+        }
         Ok(())
+    }
+
+    /// Only the tunnel of a closed cluster is encrypted and admits nobody but edges.
+    pub(crate) fn check_tunnel(&self, is_closed: bool) -> Result<(), EdgeError> {
+        let Some(address) = self.unasked(self.tunnel).filter(|_| !is_closed) else { return Ok(()) };
+        Err(EdgeError::Config(format!(
+            "tunnel: this edge is no member of a closed cluster, so anybody who reaches {address} could connect to this machine's \
+             targets. Join a closed cluster with a token or, on a network that you trust, give --insecure (`insecure` in the file)"
+        )))
+    }
+
+    /// The address, if other machines reach it although the operator hasn't accepted that.
+    fn unasked(&self, address: Option<SocketAddr>) -> Option<SocketAddr> {
+        address.filter(|address| !self.insecure && !address.ip().is_loopback())
     }
 }
 

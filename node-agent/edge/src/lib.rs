@@ -108,7 +108,7 @@ pub async fn run_with(
     let logs = config.access_logs.as_deref();
     let edge = Edge::new(&config, connections_max);
     let edge = edge.map_err(folder(logs.unwrap_or(&config.data_dir)))?;
-    let machine = config.machine.unwrap_or_else(host_name);
+    let machine = config.machine.take().unwrap_or_else(host_name);
     let mut shutdown = std::pin::pin!(shutdown);
     PROCESS.open(&config.data_dir).map_err(EdgeError::Credentials)?;
     let (credentials, controllers) = (PROCESS.clone(), config.controllers.clone());
@@ -118,6 +118,7 @@ pub async fn run_with(
         joined = enrolment.join(config.token.as_ref()) => joined.map_err(EdgeError::Credentials)?,
         () = &mut shutdown => return Ok(()),
     }
+    config.check_tunnel(PROCESS.is_required())?;
     config.controllers = PROCESS.controllers(&config.controllers);
     let _renewal = AbortOnDropHandle::new(tokio::spawn(enrolment.keep_renewed()));
     let hello = Hello { edge_id: format!("{:016x}", clock::draw()), machine: machine.clone(), takes_changes: true };

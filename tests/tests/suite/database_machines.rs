@@ -74,7 +74,7 @@ impl Site {
         let config = json!({
             "name": member(&machine)["name"], "data_dir": "/srv/controller", "secrets_key": "/etc/secrets.key",
             "api": listen(7_700), "peer": listen(7_701), "aws": listen(4_566),
-            "initial": founders.iter().map(member).collect::<Vec<_>>(),
+            "initial": founders.iter().map(member).collect::<Vec<_>>(), "trust": { "insecure": true },
             "settings": { "managed_engines": "run", "managed_images": { "postgres": self.image } },
         });
         self.machines.write(machine, Path::new("controller.yaml"), &config.to_string())?;

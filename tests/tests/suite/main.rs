@@ -43,6 +43,7 @@ mod early_refusals;
 mod evidence;
 mod exec;
 mod explain;
+mod exposure;
 mod express;
 mod false_alarms;
 mod fargate_hosts;

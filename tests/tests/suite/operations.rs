@@ -147,6 +147,34 @@ impl Machines {
         self.on(machine, &line)?.ok().map(drop)
     }
 
+    /// The output of a line that must succeed.
+    pub(crate) fn run(&self, machine: &str, line: &str) -> Result<String> {
+        let output = self.on(machine, line)?.ok().with_context(|| format!("{machine}: {line}"))?;
+        Ok(output.trim().to_owned())
+    }
+
+    /// Repeats a line until it succeeds.
+    pub(crate) async fn until(&self, machine: &str, line: &str) -> Result<()> {
+        let held = wait::holds(line, 3 * READY_MAX, async || self.run(machine, line).map(drop)).await;
+        held.map(drop).with_context(|| self.run(FIRST, "tail -n 15 /run/*.log").unwrap_or_default())
+    }
+
+    /// Puts `drydock` on a machine's `PATH`.
+    pub(crate) fn install(&self, machine: &str) -> Result<()> {
+        self.run(machine, &format!("ln -sf '{}' /usr/local/bin/drydock", drydock_tests::binary().display())).map(drop)
+    }
+
+    /// Starts a line in the background, with its output in `/run/NAME.log`.
+    pub(crate) fn spawn(&self, machine: &str, name: &str, line: &str) -> Result<()> {
+        self.run(machine, &format!("{{ {line} >>/run/{name}.log 2>&1 & echo $! >/run/{name}.id; }}")).map(drop)
+    }
+
+    /// Ends what [`Self::spawn`] has started.
+    pub(crate) async fn stop(&self, machine: &str, name: &str) -> Result<()> {
+        self.run(machine, &format!("kill $(cat /run/{name}.id)"))?;
+        self.until(machine, &format!("! test -e /proc/$(cat /run/{name}.id)/exe")).await
+    }
+
     /// Starts the first controller on a terminal, and keeps the tokens of the lines that it prints.
     async fn found(&mut self, machine: &str, line: &str) -> Result<()> {
         let place = "/run/typed-controller";

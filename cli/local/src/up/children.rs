@@ -190,7 +190,7 @@ impl Children {
             "region": self.layout.region,
             "account_id": self.layout.account_id,
             "secrets_key": self.secrets_key()?,
-            "trust": { "stay_open": true },
+            "trust": { "stay_open": true, "insecure": self.exposure.leaves_loopback(&self.layout) },
             "one_machine": true,
             "traces": { "otlp_endpoint": self.otlp_endpoint },
             "settings": {
@@ -337,6 +337,7 @@ impl Children {
             "data_dir": self.folder.join(EDGE),
             "machine": machine(),
             "metrics": metrics,
+            "insecure": !self.layout.listen.is_loopback(),
             "docker_host": self.exposure.low_ports_engine,
             "never_resend": self.traffic.never_resend,
             "access_logs": self.traffic.access_logs,

@@ -92,6 +92,11 @@ impl Exposure {
         Ok(exposure)
     }
 
+    /// Whether a controller listens beyond loopback. The user has asked for that with `--listen`, or by running `up` in a container.
+    pub(super) const fn leaves_loopback(&self, layout: &Layout) -> bool {
+        !self.aws_address.is_loopback() || !layout.listen.is_loopback()
+    }
+
     /// The published port on the user's machine, if the cluster runs in a container.
     pub(super) fn only_address(&self) -> Option<String> {
         self.published.in_container.then(|| format!("127.0.0.1:{}", self.published.port))

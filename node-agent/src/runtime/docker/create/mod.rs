@@ -406,7 +406,7 @@ mod tests {
                 "bridge",
                 json!({"portMappings": [{"containerPort": 53, "hostPort": 5300, "protocol": "udp"}, {"containerPort": 80}]}),
                 "/HostConfig/PortBindings",
-                json!({"53/udp": [{"HostIp": "0.0.0.0", "HostPort": "5300"}], "80/tcp": [{"HostIp": "0.0.0.0"}]}),
+                json!({"53/udp": [{"HostIp": "127.0.0.1", "HostPort": "5300"}], "80/tcp": [{"HostIp": "127.0.0.1"}]}),
             ),
             (
                 "bridge",
