@@ -1,6 +1,7 @@
 //! The operations that Drydock has beside AWS's, such as `status`, `explain` and `exec`.
 
 pub(crate) mod activity;
+mod agent_disks;
 pub(crate) mod edges;
 pub(crate) mod execs;
 pub mod explain;

@@ -150,6 +150,7 @@ impl Core {
         let state = &self.view.now().state;
         problems.extend(state.service_problems(self.clock.now_ms()));
         problems.extend(drydock_controller_hooks::holds::problems(self));
+        problems.extend(super::agent_disks::problems(state));
         problems.extend(automation::problems(state, &self.scope, self.clock.now_ms()));
         drydock_check::dismissal::accept_losses(&mut problems, &drydock_access::dismissals::list(state));
         problems.sort_by(|one, other| (!one.is_fault, &one.message).cmp(&(!other.is_fault, &other.message)));

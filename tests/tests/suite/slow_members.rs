@@ -85,15 +85,21 @@ async fn status_fails_while_a_leader_hangs_in_a_write() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "full"]
-async fn an_agent_reports_that_its_disk_hangs() -> Result<()> {
+async fn status_fails_while_the_disk_of_an_agent_hangs() -> Result<()> {
     let mut cluster = with_switchable_disks(1, 1).await?;
     cluster.run("cluster create default")?;
     cluster.ready().await?;
     std::fs::write(switch(&cluster.agents[0]), "")?;
+    // The agent's journal hangs too.
+    let definition = crate::web("web", "nginx:1");
+    aws_port::done(&cluster.controllers[0].aws_address, "RegisterTaskDefinition", &definition)?;
+    aws_port::done(&cluster.controllers[0].aws_address, "RunTask", &json!({ "taskDefinition": "web" }))?;
+    let blame = format!("({}) gets no new tasks, because its disk takes nothing", cluster.agents[0].name);
     for is_hung in [true, false] {
         wait::holds("status shows the disk's state", 2 * READY_MAX, async || {
-            let shown = cluster.run("status")?;
-            ensure!(shown.contains("disk-error") == is_hung, "{shown}");
+            let ran = cluster.command(&["status"])?;
+            ensure!(ran.stdout.contains("disk-error") == is_hung && ran.stderr.contains(&blame) == is_hung, "{ran:?}");
+            ensure!(ran.code == i32::from(is_hung), "{ran:?}");
             Ok(())
         })
         .await?;

@@ -162,6 +162,8 @@ fn of_problem(account: &Account<'_>, problem: &ServiceProblem) -> Option<Draft> 
         "daemon" => return None,
         // A hold of `drydock dev` is no fault of the stack.
         "held" => return None,
+        "disk" => crate::machine::fault(verdict, resource, message)
+            .fix("Repair the disk of the agent's data folder, or make room on it. The agent's log names the folder."),
         "loop" => EVENT_LOOP
             .failing(resource, message)
             .symptom("The rule or filter fires without end, which causes charges and throttling.")
