@@ -83,6 +83,8 @@ pub(crate) enum Match {
     Ports(u16, u16),
     /// From a socket with this mark.
     Mark(u32),
+    /// UDP that carries VXLAN with this network identifier.
+    VxlanId(u32),
 }
 
 /// A range as its text, for the network helper.
@@ -102,6 +104,7 @@ mod range {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Verdict {
     Accept,
+    Drop,
     /// To this port of the own machine.
     Redirect(u16),
     /// Unchanged to the transparent socket at this port of 127.0.0.1. Without such a socket, the packet goes its usual way.
@@ -212,6 +215,10 @@ impl Bytes {
                 self.meta(MARK);
                 self.compare(EQUAL, &mark.to_ne_bytes());
             }
+            Match::VxlanId(id) => {
+                self.payload(2, 12, 3);
+                self.compare(EQUAL, &id.to_be_bytes()[1..]);
+            }
             Match::Ports(first, last) => {
                 self.payload(2, 2, 2);
                 self.compare(AT_LEAST, &first.to_be_bytes());
@@ -234,12 +241,13 @@ impl Bytes {
     }
 
     fn verdict(&mut self, verdict: Verdict) {
+        const DROP: u32 = 0;
         const ACCEPT: u32 = 1;
         match verdict {
-            Verdict::Accept => self.expression("immediate", |it| {
+            Verdict::Accept | Verdict::Drop => self.expression("immediate", |it| {
                 it.number(1, 0).nested(2, |data| {
                     data.nested(2, |code| {
-                        code.number(1, ACCEPT);
+                        code.number(1, if verdict == Verdict::Drop { DROP } else { ACCEPT });
                     });
                 });
             }),
@@ -306,9 +314,10 @@ impl Batch {
 }
 
 const CHAIN: &str = "all";
+/// The family of tables that see IPv4 and IPv6.
+const INET: u8 = 1;
 
 fn transaction(table: &Table) -> Batch {
-    const INET: u8 = 1;
     const IPV4: u8 = 2;
     let name = &*table.name;
     let mut batch = Batch::new(if table.chain == Chain::OutputNat { IPV4 } else { INET });
@@ -378,6 +387,17 @@ pub(crate) fn replace(table: &Table) -> io::Result<()> {
     commit(transaction(table))
 }
 
+/// Removes a table that isn't for NAT, if it exists.
+pub(crate) fn remove(name: &str) -> io::Result<()> {
+    let mut batch = Batch::new(INET);
+    for (kind, flags) in [(NEW_TABLE, CREATE), (DELETE_TABLE, ACKNOWLEDGE)] {
+        batch.message(kind, flags, |it| {
+            it.text(1, name);
+        });
+    }
+    commit(batch)
+}
+
 /// Like [`replace`], but the filter also logs what it drops to [`DROPS_GROUP`]. Some kernels lack the modules for that.
 pub(crate) fn replace_and_log(table: &Table) -> io::Result<()> {
     let mut batch = transaction(table);
@@ -385,6 +405,19 @@ pub(crate) fn replace_and_log(table: &Table) -> io::Result<()> {
         it.text(1, &table.name).text(2, CHAIN).nested(4, Bytes::log_drops);
     });
     commit(batch)
+}
+
+/// Makes the kernel forget the flows that have got no response, so that new NAT rules apply to their next packets. Before Linux 5.15, it
+/// forgets all flows. The numbers are those of `linux/netfilter/nfnetlink_conntrack.h`.
+pub(crate) fn forget_unanswered_flows() -> io::Result<()> {
+    const DELETE_FLOWS: u16 = (1 << 8) | 2;
+    const STATUS: u16 = 3;
+    const STATUS_MASK: u16 = 26;
+    const SEEN_REPLY: u32 = 0b10;
+    // The header names no address family.
+    let mut body = Bytes(vec![0; 4]);
+    body.number(STATUS, 0).number(STATUS_MASK, SEEN_REPLY);
+    netlink::send(Netlink::Netfilter, &netlink::message(DELETE_FLOWS, ACKNOWLEDGE, 1, &body.0), 1)
 }
 
 fn commit(mut batch: Batch) -> io::Result<()> {

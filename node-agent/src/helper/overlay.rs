@@ -44,6 +44,8 @@ struct Vpc {
     changed: BTreeSet<Ipv4Addr>,
     /// The device that has all other entries.
     device: Option<Device>,
+    /// The machines whose packets that device gets.
+    admitted: BTreeSet<Ipv4Addr>,
     /// No device has entries from an earlier helper, or from a write that failed half-way.
     is_clean: bool,
     /// The bridge may have been created again.
@@ -157,11 +159,15 @@ impl Vpc {
             Device::find(range).map(Device::delete).transpose()?;
         }
         let Some(bridge) = bridge else { return Ok(()) };
-        let device = match Device::find(range) {
-            Some(device) => device,
-            None if self.remote.is_empty() => return Ok(()),
-            None => Device::create(range)?,
-        };
+        let (found, machines) = (Device::find(range), BTreeSet::from_iter(self.remote.values().copied()));
+        if found.is_none() && machines.is_empty() {
+            return Ok(());
+        }
+        if found.is_none() || found != known || machines != self.admitted {
+            vxlan::admit_only(range, &machines)?;
+            self.admitted = machines;
+        }
+        let device = found.map_or_else(|| Device::create(range), Ok)?;
         device.attach(&bridge)?;
         self.device = Some(device);
         let is_other = known != self.device;

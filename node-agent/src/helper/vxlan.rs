@@ -3,12 +3,14 @@
 //!
 //! The numbers are those of `linux/rtnetlink.h`, `if_link.h` and `neighbour.h`.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::net::Ipv4Addr;
 
 use drydock_model::cidr::{Cidr, mac_address};
 use rustix::io::Errno;
 
+use crate::netfilter::{self, Chain, Match, Rule, Table, Verdict};
 use crate::netlink::{Bytes, CREATE, REPLACE, index_of, request};
 
 /// The UDP port on every machine. VXLAN's usual port, 4789, is left to Docker's own overlay networks.
@@ -28,14 +30,39 @@ const FORWARDING: Neighbours = (7, 0x02);
 /// The ports at which the bridge has seen MAC addresses.
 const LEARNED: Neighbours = (7, 0x04);
 
-/// The device of one VPC, by its index.
+/// The device of one VPC.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Device(u32);
+pub(super) struct Device {
+    index: u32,
+    vpc: Cidr,
+}
 
 /// The name of a VPC's device, which may have 15 characters.
 pub(super) fn name(vpc: Cidr) -> String {
     let [a, b, ..] = vpc.first().octets();
     format!("drydock-{a}-{b}")
+}
+
+/// A VPC's network identifier is the first half of its addresses.
+const fn network_id(vpc: Cidr) -> u32 {
+    vpc.first().to_bits() >> 16
+}
+
+/// Drops a VPC's packets unless one of these machines has sent them. The device would pass anybody's frames to the tasks.
+pub(super) fn admit_only(vpc: Cidr, machines: &BTreeSet<Ipv4Addr>) -> io::Result<()> {
+    const UDP: u8 = 17;
+    const SET: &str = "machines";
+    let of_vpc = vec![Match::Protocol(UDP), Match::Ports(PORT, PORT), Match::VxlanId(network_id(vpc))];
+    let of_machines = [of_vpc.clone(), vec![Match::Ipv4, Match::From(SET.to_owned())]].concat();
+    netfilter::replace(&Table {
+        name: name(vpc).into(),
+        chain: Chain::Prerouting,
+        sets: vec![(SET.to_owned(), machines.iter().copied().collect())],
+        rules: vec![
+            Rule { matches: of_machines, verdict: Verdict::Accept },
+            Rule { matches: of_vpc, verdict: Verdict::Drop },
+        ],
+    })
 }
 
 /// Another agent's helper on this machine may have been faster.
@@ -54,16 +81,16 @@ fn link(index: u32) -> Bytes {
 
 impl Device {
     pub(super) fn find(vpc: Cidr) -> Option<Self> {
-        index_of(&name(vpc)).ok().map(Self)
+        index_of(&name(vpc)).ok().map(|index| Self { index, vpc })
     }
 
-    /// Creates a VPC's device, unless it exists. Its network identifier is the first half of the VPC's addresses.
+    /// Creates a VPC's device, unless it exists.
     pub(super) fn create(vpc: Cidr) -> io::Result<Self> {
         let mut body = link(0);
         body.text(3, &name(vpc)).nested(18, |info| {
             info.text(1, "vxlan").nested(2, |data| {
                 let (id, learning, proxy, port) = (1, 7, 11, 15);
-                data.attribute(id, &(vpc.first().to_bits() >> 16).to_ne_bytes()).attribute(port, &PORT.to_be_bytes());
+                data.attribute(id, &network_id(vpc).to_ne_bytes()).attribute(port, &PORT.to_be_bytes());
                 data.attribute(learning, &[0]).attribute(proxy, &[1]);
             });
         });
@@ -71,14 +98,16 @@ impl Device {
         Self::find(vpc).ok_or_else(|| created.err().unwrap_or_else(|| io::ErrorKind::NotFound.into()))
     }
 
+    /// Deletes the device, and the filter of [`admit_only`].
     pub(super) fn delete(self) -> io::Result<()> {
-        unless_gone(request(DELETE_LINK, 0, &link(self.0)))
+        unless_gone(request(DELETE_LINK, 0, &link(self.index)))?;
+        netfilter::remove(&name(self.vpc))
     }
 
     /// Makes the device a port of a bridge.
     pub(super) fn attach(self, bridge: &str) -> io::Result<()> {
         const MASTER: u16 = 10;
-        request(NEW_LINK, 0, link(self.0).attribute(MASTER, &index_of(bridge)?.to_ne_bytes()))
+        request(NEW_LINK, 0, link(self.index).attribute(MASTER, &index_of(bridge)?.to_ne_bytes()))
     }
 
     /// Sends the frames for a task's address to a machine, or stops sending them.
@@ -86,8 +115,9 @@ impl Device {
         let (mac, ip) = (mac_address(task), task.octets());
         let entry = |(family, flags): Neighbours, address: Option<[u8; 4]>| {
             const PERMANENT: u16 = 0x80;
-            let mut body =
-                Bytes([&[family, 0, 0, 0][..], &self.0.to_ne_bytes(), &PERMANENT.to_ne_bytes(), &[flags, 0]].concat());
+            let mut body = Bytes(
+                [&[family, 0, 0, 0][..], &self.index.to_ne_bytes(), &PERMANENT.to_ne_bytes(), &[flags, 0]].concat(),
+            );
             body.attribute(2, &mac);
             if let Some(address) = address {
                 body.attribute(1, &address);

@@ -22,6 +22,8 @@ printf "Content-Length: 7\r\n\r\n%06d\n" $size' > /cgi-bin/size && busybox chmod
 const FRONT: &str = "while :; do began=$(busybox date +%s); test -e /go && { busybox timeout 20 busybox wget -qO- http://api.shop.internal/cgi-bin/size \
                      || echo failed at $began; } >> /log 2>&1; busybox usleep 100000; done";
 /// The line that `front` logs for a request that went through the whole chain.
+/// A machine without tasks.
+const STRANGER: &str = CONTROLLERS[0];
 const SERVED: &str = "200000\n";
 
 struct Shop {
@@ -85,7 +87,7 @@ impl Shop {
         let listen = |port: u16| json!({ "listen": format!("{machine}:{port}") });
         let config = json!({
             "name": member(machine)["name"], "data_dir": "/srv/controller", "api": listen(7_700), "peer": listen(7_701), "aws": listen(4_566),
-            "initial": CONTROLLERS.map(member), "settings": { "healthy_after_ms": 200 },
+            "initial": CONTROLLERS.map(member), "trust": { "insecure": true }, "settings": { "healthy_after_ms": 200 },
         });
         self.machines.write(machine, Path::new("controller.yaml"), &config.to_string())?;
         self.spawn(
@@ -215,6 +217,8 @@ async fn survives_a_deployment_and_kills(by_service_connect: bool) -> Result<()>
     let direct = in_front("busybox timeout 2 busybox wget -qO- http://store.shop.internal/");
     assert!(shop.run(AGENTS[0], &direct).is_err(), "the store's group has no rule for the front's");
 
+    only_the_machines_of_tasks_reach_the_device(&shop).await?;
+
     shop.ecs("UpdateService", &json!({ "service": "api", "forceNewDeployment": true }))?;
     shop.stable("api").await?;
     assert_eq!(shop.results().await?, SERVED, "during a deployment");
@@ -253,6 +257,18 @@ async fn survives_a_deployment_and_kills(by_service_connect: bool) -> Result<()>
         a_helper_without_controllers_keeps_the_members_on_other_machines(&shop).await?;
     }
     shop.finish().await
+}
+
+/// A stranger and a machine with tasks each send the first machine a frame from a made-up MAC address, which the bridge would learn.
+async fn only_the_machines_of_tasks_reach_the_device(shop: &Shop) -> Result<()> {
+    for (machine, last) in [(STRANGER, "01"), (AGENTS[1], "02")] {
+        let packet = format!("08000000 000a4d00 ffffffffffff 02aabbccdd{last} 88b5 {}", "00".repeat(46));
+        let send =
+            format!("socket.socket(type=socket.SOCK_DGRAM).sendto(bytes.fromhex('{packet}'), ('{}', 7705))", AGENTS[0]);
+        shop.run(machine, &format!("python3 -c \"import socket; {send}\""))?;
+    }
+    shop.until(AGENTS[0], "bridge fdb show | grep 02:aa:bb:cc:dd:02").await?;
+    shop.run(AGENTS[0], "! bridge fdb show | grep 02:aa:bb:cc:dd:01").map(drop)
 }
 
 async fn a_helper_without_controllers_keeps_the_members_on_other_machines(shop: &Shop) -> Result<()> {
