@@ -1,17 +1,19 @@
 //! Which observations become findings, and when those findings go away.
 
 use drydock_check::{Account, Report, Verdict, evidence};
-use drydock_kit::Query;
+use drydock_kit::{Call, Query};
 use drydock_model::observations::{AGE_MAX_MS, FACTS_OF_A_KIND_MAX, Ledger};
 use drydock_model::status::TaskStatus;
 use drydock_proto::agent::observation::Fact;
 use drydock_proto::agent::{
-    DroppedPacket, Evidence, FailedLookup, Gap, IdleConnectionClosed, ImageFacts, KilledAfterTimeout, Listening,
-    ListeningSocket, MachineFault, MachineFaultKind, Observation, RefusedCheck, RegistryImage,
+    DroppedPacket, Evidence, FailedLookup, Gap, HeldLookup, IdleConnectionClosed, ImageFacts, KilledAfterTimeout,
+    Listening, ListeningSocket, MachineFault, MachineFaultKind, Observation, RefusedCheck, RegistryImage,
 };
+use drydock_proto::control::{LocalProject, OutsidePolicy, PutOutsidePolicyRequest};
 use drydock_proto::elasticloadbalancingv2::TargetHealthStateEnum as Health;
 use drydock_state::{Command, TaskKey};
 use drydock_world::{World, done, elb};
+use prost::Message as _;
 use serde_json::{Value, json};
 
 /// One task of the service `web`, which a load balancer checks at port 80 every 30 seconds.
@@ -168,6 +170,23 @@ fn only_lasting_failures_of_private_names_count() {
         assert_eq!(site.findings(), expected, "{name}");
         site.evidence.observations[0].age_ms = 600_000;
         assert_eq!(site.findings(), "", "{name}, ten minutes later");
+    }
+}
+
+#[test]
+fn a_held_call_to_aws_counts_until_its_host_is_allowed() {
+    let mut site = Site::new();
+    let write = |site: &mut Site, operation: &str, request: Vec<u8>| {
+        assert!(site.world.apply(Command::Call(Call { operation: operation.into(), request })).refused().is_none());
+    };
+    let project = LocalProject { name: "shop".into(), ..Default::default() };
+    write(&mut site, drydock_access::local_projects::PUT, project.encode_to_vec());
+    site.observe(Fact::HeldLookup(HeldLookup { host: "s3.amazonaws.com".into() }), 0);
+    for (allowed, expected) in [("sts.amazonaws.com", "call-to-aws FailingHere"), ("s3.*", "")] {
+        let policy = Some(OutsidePolicy { allowed_hosts: vec![allowed.into()], ..Default::default() });
+        let request = PutOutsidePolicyRequest { project: "shop".into(), policy };
+        write(&mut site, drydock_access::outside::PUT, request.encode_to_vec());
+        assert_eq!(site.findings(), expected, "{allowed}");
     }
 }
 

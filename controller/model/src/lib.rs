@@ -8,6 +8,7 @@
 
 pub mod account_settings;
 pub mod arn;
+pub mod aws_hosts;
 pub mod awslogs;
 pub mod billing;
 pub mod browsers;

@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
+use drydock_model::aws_hosts;
 use drydock_proto::resolver::entry::Kind;
 use drydock_proto::resolver::{
-    Endpoint, Entry, Instance, Interface, Listener, LoadBalancer, RecordSet, SecurityGroup, Service, Zone,
+    Endpoint, Entry, Instance, Interface, Listener, LoadBalancer, Project, RecordSet, SecurityGroup, Service, Zone,
 };
 
 /// Entries in groups, each group ordered by the entries' keys.
@@ -67,6 +68,8 @@ pub struct Directory {
     interfaces: Index<String>,
     /// The addresses of tasks, by [`in_zone`] of their VPC and each of their security groups.
     members: Index<String>,
+    /// All in the group without a name.
+    projects: Index<Project>,
 }
 
 /// The group of a name in a zone.
@@ -108,6 +111,12 @@ impl Directory {
         self.members.all(&in_zone(vpc_id, group)).filter_map(|address| address.parse().ok())
     }
 
+    /// Whether a project keeps tasks away from a host that [`crate::Forward::aws_host`] has found.
+    #[must_use]
+    pub fn holds(&self, host: &str) -> bool {
+        self.projects.all("").any(|project| !aws_hosts::is_allowed(&project.allowed_hosts, host))
+    }
+
     fn file(&mut self, key: &str, kind: &Kind, is_added: bool) {
         match kind {
             Kind::Zone(zone) => self.zones.file(&zone.name, key, zone, is_added),
@@ -128,6 +137,7 @@ impl Directory {
             }
             Kind::Listener(one) => self.listeners.file(&one.load_balancer_arn, key, one, is_added),
             Kind::SecurityGroup(one) => self.security_groups.file(&one.id, key, one, is_added),
+            Kind::Project(one) => self.projects.file("", key, one, is_added),
             Kind::Interface(one) => {
                 self.interfaces.file(&one.ipv4, key, &one.machine, is_added);
                 for group in &one.security_groups {

@@ -14,7 +14,7 @@ use std::net::Ipv4Addr;
 pub use directory::Directory;
 pub use hickory_proto::rr::{Name, Record, RecordType};
 pub use lookup::{Ending, Resolution};
-pub use message::{Forward, QUERY_BYTES_MAX, Reply, Transport};
+pub use message::{Forward, QUERY_BYTES_MAX, Reply, Transport, pass_on};
 pub use outcome::Outcome;
 pub use relay::{RELAYED, Route};
 

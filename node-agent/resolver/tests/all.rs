@@ -2,8 +2,8 @@
 #![allow(clippy::unwrap_used, reason = "tests")]
 
 use drydock_proto::resolver::entry::Kind;
-use drydock_proto::resolver::{Entry, RecordSet, Zone};
-use drydock_resolver::{Client, Directory, Name, Outcome, Record, RecordType, Reply, Transport};
+use drydock_proto::resolver::{Entry, Project, RecordSet, Zone};
+use drydock_resolver::{Client, Directory, Name, Outcome, Record, RecordType, Reply, Transport, pass_on};
 use hickory_proto::op::{Edns, Message, MessageType, OpCode, Query, ResponseCode};
 use hickory_proto::rr::RData;
 use proptest::prelude::*;
@@ -22,7 +22,12 @@ fn directory() -> Directory {
         })
     };
     let many = (1..=50).map(|host| format!("10.0.0.{host}")).collect();
-    let kinds = [Kind::Zone(zone), set("many", "A", many), set("out", "CNAME", vec!["example.org".into()])];
+    let kinds = [
+        Kind::Zone(zone),
+        set("many", "A", many),
+        set("out", "CNAME", vec!["example.org".into()]),
+        set("files", "CNAME", vec!["S3.amazonaws.com".into()]),
+    ];
     let mut directory = Directory::default();
     directory.update(kinds.into_iter().enumerate().map(|(at, kind)| (at.to_string(), Entry { kind: Some(kind) })));
     directory
@@ -43,6 +48,63 @@ fn response(bytes: &[u8], transport: Transport) -> Message {
         Reply::Send(bytes) => Message::from_vec(&bytes).unwrap(),
         other => panic!("{other:?}"),
     }
+}
+
+fn aws_host(reply: Reply) -> Option<String> {
+    let Reply::Forward(forward) = reply else { return None };
+    forward.aws_host(&["lan.test".to_owned()])
+}
+
+#[test]
+fn the_hosts_of_all_partitions_are_recognised() {
+    let found = |name: &str| aws_host(reply(&query(name).to_vec().unwrap(), Transport::Udp));
+    let domains = "amazonaws.com api.aws amazonaws.com.cn api.amazonwebservices.com.cn amazonaws.eu api.amazonwebservices.eu c2s.ic.gov \
+        api.aws.ic.gov sc2s.sgov.gov api.aws.scloud cloud.adc-e.uk api.cloud-aws.adc-e.uk csp.hci.ic.gov api.aws.hci.ic.gov on.aws";
+    for domain in domains.split(' ') {
+        let host = format!("sqs.region.{domain}");
+        for name in [format!("{host}."), host.to_uppercase(), format!("{host}.lan.test.")] {
+            assert_eq!(found(&name), Some(host.clone()), "{name}");
+        }
+        assert_eq!(found(&format!("not{domain}")), None);
+        assert_eq!(found(&format!("{host}.example")), None);
+    }
+    assert_eq!(found("files.corp.test").as_deref(), Some("s3.amazonaws.com"));
+    assert_eq!(found("public.ecr.aws"), None);
+}
+
+#[test]
+fn a_host_of_aws_needs_the_consent_of_every_project() {
+    let mut directory = directory();
+    let mut put = |name: &str, hosts: Option<&str>| {
+        let kind = hosts.map(|hosts| Kind::Project(Project { allowed_hosts: vec![hosts.to_owned()] }));
+        directory.update([(name.to_owned(), Entry { kind })]);
+        ["s3.amazonaws.com", "sts.amazonaws.com"].map(|host| directory.holds(host))
+    };
+    assert_eq!(put("shop", Some("*.amazonaws.com")), [false, false]);
+    assert_eq!(put("blog", Some("s3.amazonaws.com")), [false, true]);
+    assert_eq!(put("shop", Some("hooks.example")), [true, true]);
+    assert_eq!(put("shop", None), [false, true]);
+    assert_eq!(put("blog", None), [false, false]);
+}
+
+#[test]
+fn a_private_zone_keeps_its_names_under_a_domain_of_aws() {
+    let name = "s3.amazonaws.com";
+    let zone = Zone { id: "aws".into(), name: name.into(), ..Zone::default() };
+    let values = vec!["10.0.0.9".to_owned()];
+    let set =
+        RecordSet { zone_id: "aws".into(), name: name.into(), r#type: "A".into(), values, ..RecordSet::default() };
+    let kinds = [Kind::Zone(zone), Kind::RecordSet(set), Kind::Project(Project::default())];
+    let mut directory = Directory::default();
+    directory.update(kinds.into_iter().enumerate().map(|(at, kind)| (at.to_string(), Entry { kind: Some(kind) })));
+    let bytes = query(name).to_vec().unwrap();
+    let Reply::Send(response) = directory.reply(&Client::default(), &bytes, Transport::Udp, 0) else { panic!() };
+    assert_eq!(Message::from_vec(&response).unwrap().answers.len(), 1);
+
+    let Reply::Forward(forward) = pass_on(&bytes, Transport::Udp) else { panic!() };
+    let denial = Message::from_vec(&forward.deny()).unwrap();
+    assert_eq!((denial.metadata.id, denial.metadata.response_code), (77, ResponseCode::NXDomain));
+    assert!(denial.authorities.is_empty());
 }
 
 #[test]

@@ -22,7 +22,7 @@ use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
 use super::container;
-use super::protocol::{self, Attachment, Filter, Machine, Process, Request};
+use super::protocol::{self, Attachment, Filter, Hold, LABEL_HOLD, Machine, Process, Request};
 use super::service_connect::{self, Membership};
 use crate::config::Config;
 use crate::endpoint::pid_of_owner;
@@ -137,6 +137,12 @@ impl Helper {
         self.connect().await?;
         let (_, socket) = self.ask(Request::Dial { process, host, port }).await?;
         socket.map(TcpStream::from).ok_or_else(|| io::Error::other("the network helper sent no socket"))
+    }
+
+    /// See [`Request::Reserve`].
+    pub(crate) async fn reserve(self: &Arc<Self>, address: Ipv4Addr) -> io::Result<()> {
+        self.connect().await?;
+        self.ask(Request::Reserve(address)).await.map(drop)
     }
 
     /// Opens a load balancer's port.
@@ -304,14 +310,21 @@ async fn replace(helper: Weak<Helper>) {
     }
 }
 
-/// What the helper must know of a container that owns a namespace. Labels have it all, so a restarted agent knows it too.
+/// What the helper must know of a container that owns a namespace or has a [`Hold::Host`]. Labels have it all, so a restarted agent
+/// knows it too.
 fn attachment(seen: &ContainerInspectResponse) -> Option<Attachment> {
     let labels = seen.config.as_ref()?.labels.as_ref()?;
     let label = |name: &str| labels.get(name).map_or("", String::as_str);
     let hosts = seen.host_config.as_ref()?.extra_hosts.as_deref().unwrap_or_default();
+    let hold = serde_json::from_str(label(LABEL_HOLD)).ok();
+    let pid = match hold {
+        Some(Hold::Host { .. }) => seen.state.as_ref()?.pid.filter(|pid| *pid > 0)?,
+        _ => pid_of_owner(seen)?,
+    };
     Some(Attachment {
+        hold,
         service_connect: Membership::read(label(service_connect::LABEL), hosts),
-        process: Process { container: seen.id.clone()?, pid: pid_of_owner(seen)? },
+        process: Process { container: seen.id.clone()?, pid },
         task_id: short_name(label(LABEL_TASK)).to_owned(),
         region: label(LABEL_TASK).split(':').nth(3)?.to_owned(),
         vpc_id: label(LABEL_VPC).to_owned(),

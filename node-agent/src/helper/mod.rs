@@ -13,6 +13,7 @@ mod copy;
 mod dns;
 mod drops;
 mod filters;
+mod host_resolver;
 mod inbound;
 mod low_ports;
 mod overlay;
@@ -29,7 +30,7 @@ pub(crate) use client::Helper;
 pub use container::{run_as_root, shared_libraries};
 pub use low_ports::LowPorts;
 pub(crate) use protocol::socket_in;
-pub(crate) use protocol::{Filter, Process};
+pub(crate) use protocol::{Filter, Hold, LABEL_HOLD, Process};
 pub use server::run;
 pub(crate) use task_network::name_servers;
 

@@ -12,7 +12,9 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use rustix::net::{RecvAncillaryBuffer, RecvAncillaryMessage, SendAncillaryBuffer, SendAncillaryMessage};
+use rustix::process::Pid;
 use serde::{Deserialize, Serialize};
+use tokio::net::unix::pipe::Receiver;
 
 use super::service_connect::Membership;
 use crate::evidence::processes::Surveyed;
@@ -32,6 +34,14 @@ pub(crate) struct Process {
     pub(crate) pid: i64,
 }
 
+impl Process {
+    /// A descriptor that becomes readable when the process ends. Tokio's type for pipes can wait for that without unsafe code.
+    pub(super) fn watch(&self) -> io::Result<Receiver> {
+        let pid = i32::try_from(self.pid).ok().and_then(Pid::from_raw).ok_or(io::ErrorKind::InvalidInput)?;
+        Receiver::from_owned_fd_unchecked(crate::kernel::watch_process(pid)?)
+    }
+}
+
 /// The packet filter tables of a task's namespace.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Filter {
@@ -47,6 +57,21 @@ impl Filter {
     }
 }
 
+/// The label with a container's [`Hold`] in JSON. Containers outlive their agent, so later builds must be able to read it.
+pub(crate) const LABEL_HOLD: &str = "drydock.aws-hold";
+
+/// How all DNS queries of a container reach the helper, so that it can keep the container away from AWS. `own_servers` are the
+/// `dnsServers` whose place another address has taken.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Hold {
+    /// The helper redirects the queries for the container's usual name servers.
+    Usual,
+    /// The container starts before the helper can enter its namespace. Its name server is therefore an address that nobody has.
+    Bridge { own_servers: Vec<Ipv4Addr> },
+    /// The machine's packet filter isn't changed, so the container's name server is a loopback address at which the helper listens.
+    Host { address: Ipv4Addr, own_servers: Vec<Ipv4Addr> },
+}
+
 /// A namespace to serve, and the task that it belongs to.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Attachment {
@@ -58,8 +83,9 @@ pub(super) struct Attachment {
     /// The machine's address in the task's VPC, if that VPC overlaps the machine's routes.
     pub(super) moved_gateway: Option<Ipv4Addr>,
     pub(super) groups: Vec<String>,
-    /// The task definition has `dnsServers`, whose queries are left alone.
+    /// The container has `dnsServers`, for which the directory doesn't answer.
     pub(super) has_own_servers: bool,
+    pub(super) hold: Option<Hold>,
     /// The number under which the AWS port is published on the user's machine.
     pub(super) aws_port: Option<u16>,
     pub(super) service_connect: Option<Membership>,
@@ -82,6 +108,8 @@ pub(super) enum Request {
     Session { build: String, machine: Machine },
     /// Serves a namespace until its process ends. Idempotent.
     Attach { attachment: Attachment, controllers: Vec<String> },
+    /// Opens the sockets of a [`Hold::Host`] ahead of its attachment, so that the container's first queries wait there.
+    Reserve(Ipv4Addr),
     /// Replaces packet filter tables of a namespace. A repeated filter was given to an earlier helper.
     Filter { filter: Filter, is_repeated: bool },
     /// Opens the socket of 169.254.170.2 in a namespace, and returns that socket.

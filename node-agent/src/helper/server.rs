@@ -11,6 +11,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use drydock_proto::agent::Observations;
+use futures_util::future::Either;
 use prost::Message as _;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, BufReader};
 use tokio::net::{UnixListener, UnixStream};
@@ -21,8 +22,9 @@ use super::access_log::Backlog;
 use super::copy::DirectoryCopy;
 use super::drops;
 use super::filters::{Changed, Filters};
+use super::host_resolver::{self, HostSockets};
 use super::overlay::Overlay;
-use super::protocol::{self, Attachment, Machine, Process, Request};
+use super::protocol::{self, Attachment, Hold, Machine, Process, Request};
 use super::relay::Listeners;
 use super::task_network::TaskNetwork;
 use super::task_routes::TaskRoute;
@@ -48,6 +50,7 @@ pub(super) struct Shared {
     pub(super) counted: Counted,
     pub(super) access_logs: Backlog,
     pub(super) witness: Witness,
+    pub(super) host_sockets: HostSockets,
     /// The tasks that serve namespaces, by container.
     served: Mutex<BTreeMap<String, (i64, JoinHandle<()>)>>,
     filters: Mutex<Filters>,
@@ -144,6 +147,7 @@ async fn carry_out(request: Request, shared: &Arc<Shared>, in_use: &InUse) -> io
             shared.copy.first_update().await;
             shared.update(address).await;
         }
+        Request::Reserve(address) => shared.host_sockets.reserve(address)?,
         Request::Filter { filter, is_repeated } => {
             shared.filters.lock().await.put(&shared.copy, filter, is_repeated).await?
         }
@@ -185,10 +189,17 @@ async fn attach(attachment: Attachment, shared: &Arc<Shared>, in_use: InUse) -> 
     if served.get(&container).is_some_and(|(known, _)| *known == pid) {
         return Ok(());
     }
-    let serving = TaskNetwork::open(attachment.clone(), Arc::clone(shared)).await?;
+    let serving = match &attachment.hold {
+        Some(Hold::Host { address, own_servers }) => {
+            Either::Left(host_resolver::open(&attachment, *address, own_servers.clone(), Arc::clone(shared))?)
+        }
+        _ => Either::Right(TaskNetwork::open(attachment.clone(), Arc::clone(shared)).await?),
+    };
     let route = TaskRoute::add(&attachment).await?;
     let (own, ended) = (Arc::clone(shared), process);
     let serving = tokio::spawn(async move {
+        // Queries wait in their sockets meanwhile, instead of being answered from an empty directory.
+        own.copy.first_update().await;
         serving.await;
         if let Some(route) = route {
             route.remove();

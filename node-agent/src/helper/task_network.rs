@@ -12,24 +12,22 @@ use drydock_model::cidr::Cidr;
 use drydock_proto::agent::observation::Fact;
 use drydock_resolver::{Client, RELAYED};
 use futures_util::future::{OptionFuture, join_all};
-use rustix::process::Pid;
 use socket2::{Domain, Socket, Type};
-use tokio::net::unix::pipe::Receiver;
 use tokio::net::{TcpListener, TcpStream, UdpSocket};
 use tokio::task::JoinSet;
 
-use super::protocol::{Attachment, Process};
+use super::dns::{DNS_PORT, Resolver};
+use super::protocol::{Attachment, Hold, Process};
 use super::server::{ACCEPT_RETRY, Shared};
 use super::service_connect::{Membership, NAMES, Proxies};
-use super::{dns, drops, inbound, relay};
+use super::{drops, inbound, relay};
 use crate::kernel;
 use crate::namespace::within;
 use crate::netfilter::{self, Chain, Match, Rule, Table, Verdict};
 
-pub(super) const DNS_PORT: u16 = 53;
-/// The port for DNS over UDP, unless the task has taken it. The kernel goes on redirecting a client's socket to the port that it was first
-/// redirected to, so the next helper needs the same port.
-const UDP_PORT: u16 = 61_753;
+/// The ports for DNS over UDP, one for each resolver, unless the task has taken them. The kernel goes on redirecting a client's socket to
+/// the port that it was first redirected to, so the next helper needs the same ports.
+const UDP_PORTS: [u16; 2] = [61_753, 61_754];
 /// Marks the helper's own traffic, which the rules leave alone.
 const MARK: u32 = 0x4452;
 /// Connections of one namespace. Further ones wait until one ends.
@@ -43,15 +41,46 @@ pub(super) struct TaskNetwork {
     pub(super) shared: Arc<Shared>,
     pub(super) client: Client,
     pub(super) task_id: String,
-    pub(super) search_domains: Vec<String>,
-    /// The resolvers for names that the directory doesn't have.
-    pub(super) upstreams: Vec<Ipv4Addr>,
-    /// They are asked from the helper's own namespace if the task has name servers of its own.
-    has_own_servers: bool,
+    resolvers: Vec<Redirected>,
     /// See [`Attachment::aws_port`].
     pub(super) aws_port: Option<u16>,
     process: Process,
     proxies: Option<Proxies>,
+}
+
+/// A resolver, and the name servers whose queries it gets.
+#[derive(Debug)]
+struct Redirected {
+    servers: Vec<Ipv4Addr>,
+    resolver: Arc<Resolver>,
+}
+
+/// The resolver that answers from the directory and, if the task has name servers of its own and is kept away from AWS, another one in
+/// front of those.
+fn resolvers(attachment: &Attachment, client: &Client, shared: &Arc<Shared>) -> Vec<Redirected> {
+    let (listed, of_machine) = (name_servers(&resolv_conf_of(&attachment.process)), machine_servers());
+    let of_vpc = client.address.map(|own| Ipv4Addr::from_bits(Cidr::around(own, 32).vpc().first().to_bits() + 2));
+    // On EC2, the machine's own name server may have that address, and Docker forwards the helper's queries to it.
+    let mut servers = Vec::from_iter(of_vpc.filter(|server| !of_machine.contains(server)));
+    let base = || Resolver::of(attachment, Arc::clone(shared));
+    let in_task = |upstreams| Resolver { upstreams, namespace: Some(attachment.process.clone()), ..base() };
+    // A task's own servers may include the VPC's resolver, so they can't also be that resolver's upstreams.
+    let on_machine = Resolver { upstreams: of_machine, ..base() };
+    let (private, own) = match (&attachment.hold, attachment.has_own_servers) {
+        (Some(Hold::Bridge { own_servers }), _) if own_servers.is_empty() => {
+            servers.extend(&listed);
+            (on_machine, None)
+        }
+        (Some(Hold::Bridge { own_servers }), _) => (on_machine, Some(in_task(own_servers.clone()))),
+        (Some(_), true) => (on_machine, Some(in_task(listed.clone()))),
+        (None, true) => (on_machine, None),
+        (_, false) => {
+            servers.extend(&listed);
+            (in_task(listed.clone()), None)
+        }
+    };
+    let private = Redirected { servers, resolver: Arc::new(Resolver { client: Some(client.clone()), ..private }) };
+    [private].into_iter().chain(own.map(|own| Redirected { servers: listed, resolver: Arc::new(own) })).collect()
 }
 
 impl TaskNetwork {
@@ -60,56 +89,40 @@ impl TaskNetwork {
         attachment: Attachment,
         shared: Arc<Shared>,
     ) -> io::Result<impl Future<Output = ()> + Send> {
-        let Attachment {
-            process,
-            task_id,
-            region,
-            vpc_id,
-            address,
-            groups,
-            has_own_servers,
-            service_connect,
-            aws_port,
-            ..
-        } = attachment;
-        let pid = i32::try_from(process.pid).ok().and_then(Pid::from_raw).ok_or(io::ErrorKind::InvalidInput)?;
-        // The descriptor becomes readable when the process ends. Tokio's type for pipes can wait for that without unsafe code.
-        let ended = Receiver::from_owned_fd_unchecked(kernel::watch_process(pid)?)?;
-        // A task's own servers may include the VPC's resolver, so they can't also be that resolver's upstreams.
-        let task_root = format!("/proc/{}/root", process.pid);
-        let root = if has_own_servers { "" } else { &task_root };
-        let upstreams = name_servers(&format!("{root}/etc/resolv.conf"));
-        let of_vpc = address.map(|address| Ipv4Addr::from_bits(Cidr::around(address, 32).vpc().first().to_bits() + 2));
-        // On EC2, the machine's own name server may have that address, and Docker forwards the helper's queries to it.
-        let of_vpc = of_vpc.filter(|server| !name_servers("/etc/resolv.conf").contains(server));
-        let servers: Vec<Ipv4Addr> = upstreams.iter().copied().filter(|_| !has_own_servers).chain(of_vpc).collect();
+        let Attachment { process, task_id, region, vpc_id, address, groups, hold, service_connect, aws_port, .. } =
+            attachment.clone();
+        let (ended, client) = (process.watch()?, Client { region, vpc_id, address, groups });
+        let resolvers = resolvers(&attachment, &client, &shared);
+        let servers: Vec<Vec<Ipv4Addr>> = resolvers.iter().map(|one| one.servers.clone()).collect();
         let relayed: Vec<Cidr> = RELAYED.into_iter().chain(service_connect.as_ref().map(|_| NAMES)).collect();
-        let search_domains = search_domains(&format!("{task_root}/etc/resolv.conf"));
-        let open_sockets = move || Ok((bind(&servers, &relayed, aws_port)?, drops::subscribe()));
+        let open_sockets = move || {
+            let sockets = bind(&servers, &relayed, aws_port)?;
+            // A client that repeats an early query from the same socket would never be redirected.
+            if matches!(hold, Some(Hold::Bridge { .. }))
+                && let Err(error) = netfilter::forget_unanswered_flows()
+            {
+                tracing::warn!(%error, "a container's first lookup may fail");
+            }
+            Ok((sockets, drops::subscribe()))
+        };
         let ((udp, tcp), drop_log) = within(&process.container, process.pid, open_sockets).await?;
-        let udp = UdpSocket::from_std(udp)?;
+        let udp: Vec<UdpSocket> = udp.into_iter().map(UdpSocket::from_std).collect::<io::Result<_>>()?;
         let mut listeners = vec![(TcpListener::from_std(tcp)?, None)];
         if let Some(membership) = &service_connect {
             for (listener, inner) in inbound_listeners(&process, membership).await {
                 listeners.push((TcpListener::from_std(listener)?, Some(inner)));
             }
         }
-        let (client, proxies) = (Client { region, vpc_id, address, groups }, service_connect.map(Proxies::new));
-        let network = Arc::new(Self {
-            shared,
-            client,
-            task_id,
-            search_domains,
-            upstreams,
-            has_own_servers,
-            aws_port,
-            process,
-            proxies,
-        });
+        let proxies = service_connect.map(Proxies::new);
+        let network = Arc::new(Self { shared, client, task_id, resolvers, aws_port, process, proxies });
         Ok(async move {
             let tidying = OptionFuture::from(network.proxies.as_ref().map(Proxies::tidy));
+            let mut datagrams = Vec::new();
+            for (one, socket) in network.resolvers.iter().zip(udp) {
+                datagrams.push(one.resolver.serve_datagrams(Arc::new(socket)));
+            }
             tokio::select! {
-                () = dns::serve_datagrams(&network, udp) => {}
+                _ = join_all(datagrams) => {}
                 _ = join_all(listeners.iter().map(|(listener, inner)| network.accept(listener, *inner))) => {}
                 () = network.note_drops(drop_log) => {}
                 Some(()) = tidying => {}
@@ -161,7 +174,10 @@ impl TaskNetwork {
             return relay::serve(&self, stream, meant).await;
         }
         if !NAMES.contains(*meant.ip()) {
-            return dns::serve_connection(&self, stream).await;
+            let Some(asked) = self.resolvers.iter().find(|one| one.servers.contains(meant.ip())) else {
+                return stream.set_zero_linger();
+            };
+            return asked.resolver.serve_connection(stream).await;
         }
         let Some(proxy) = self.proxies.as_ref().and_then(|proxies| proxies.find(&self, meant)) else {
             return stream.set_zero_linger();
@@ -172,14 +188,7 @@ impl TaskNetwork {
 
     /// A socket in the task's namespace, whose traffic the rules leave alone.
     pub(super) async fn socket(&self, kind: Type) -> io::Result<Socket> {
-        let socket = within(&self.process.container, self.process.pid, move || new_socket(kind)).await?;
-        kernel::set_mark(&socket, MARK)?;
-        Ok(socket)
-    }
-
-    /// A socket for asking the upstreams. In the task's namespace, they answer as they would answer the task.
-    pub(super) async fn upstream_socket(&self, kind: Type) -> io::Result<Socket> {
-        if self.has_own_servers { new_socket(kind) } else { self.socket(kind).await }
+        socket_within(&self.process, kind).await
     }
 }
 
@@ -202,7 +211,14 @@ async fn inbound_listeners(process: &Process, membership: &Membership) -> Vec<(s
     listeners
 }
 
-fn new_socket(kind: Type) -> io::Result<Socket> {
+/// A socket in the namespace of a process, whose traffic the rules leave alone.
+pub(super) async fn socket_within(process: &Process, kind: Type) -> io::Result<Socket> {
+    let socket = within(&process.container, process.pid, move || new_socket(kind)).await?;
+    kernel::set_mark(&socket, MARK)?;
+    Ok(socket)
+}
+
+pub(super) fn new_socket(kind: Type) -> io::Result<Socket> {
     let socket = Socket::new(Domain::IPV4, kind, None)?;
     socket.set_nonblocking(true)?;
     Ok(socket)
@@ -224,10 +240,20 @@ fn read_resolv_conf(path: &str) -> String {
     text
 }
 
-fn search_domains(path: &str) -> Vec<String> {
-    let text = read_resolv_conf(path).to_ascii_lowercase();
+fn resolv_conf_of(process: &Process) -> String {
+    let task_root = format!("/proc/{}/root", process.pid);
+    format!("{task_root}/etc/resolv.conf")
+}
+
+pub(super) fn search_domains(process: &Process) -> Vec<String> {
+    let text = read_resolv_conf(&resolv_conf_of(process)).to_ascii_lowercase();
     let domains = text.lines().filter_map(|line| line.strip_prefix("search")).flat_map(str::split_whitespace);
     domains.map(|domain| domain.trim_end_matches('.').to_owned()).collect()
+}
+
+/// The name servers of the helper's own namespace.
+pub(super) fn machine_servers() -> Vec<Ipv4Addr> {
+    name_servers("/etc/resolv.conf")
 }
 
 /// The IPv4 name servers of a resolv.conf.
@@ -235,34 +261,39 @@ pub(crate) fn name_servers(path: &str) -> Vec<Ipv4Addr> {
     read_resolv_conf(path).lines().filter_map(|line| line.strip_prefix("nameserver")?.trim().parse().ok()).collect()
 }
 
-/// Opens the sockets in the calling thread's namespace, and leads the traffic for these name servers and these ranges to them.
+/// Opens the sockets in the calling thread's namespace, and leads the traffic for these name servers and these ranges to them. Each list
+/// of servers gets a UDP socket.
 fn bind(
-    servers: &[Ipv4Addr],
+    servers: &[Vec<Ipv4Addr>],
     relayed: &[Cidr],
     aws_port: Option<u16>,
-) -> io::Result<(std::net::UdpSocket, std::net::TcpListener)> {
+) -> io::Result<(Vec<std::net::UdpSocket>, std::net::TcpListener)> {
     const TCP: u8 = 6;
     const UDP: u8 = 17;
     let any_port = (Ipv4Addr::LOCALHOST, 0);
-    let udp =
-        std::net::UdpSocket::bind((Ipv4Addr::LOCALHOST, UDP_PORT)).or_else(|_| std::net::UdpSocket::bind(any_port))?;
     let tcp = listen(any_port)?;
-    udp.set_nonblocking(true)?;
-    let ports = [(UDP, udp.local_addr()?.port()), (TCP, tcp.local_addr()?.port())];
+    let tcp_port = tcp.local_addr()?.port();
     let redirect = |matches, port| Rule { matches, verdict: Verdict::Redirect(port) };
     let mut rules = vec![Rule { matches: vec![Match::Mark(MARK)], verdict: Verdict::Accept }];
-    for (protocol, port) in ports {
-        let query =
-            |server| vec![Match::Destination(server), Match::Protocol(protocol), Match::Ports(DNS_PORT, DNS_PORT)];
-        rules.extend(servers.iter().map(|server| redirect(query(*server), port)));
+    let mut udp_sockets = Vec::new();
+    for (servers, usual_port) in servers.iter().zip(UDP_PORTS) {
+        let udp = std::net::UdpSocket::bind((Ipv4Addr::LOCALHOST, usual_port))
+            .or_else(|_| std::net::UdpSocket::bind(any_port))?;
+        udp.set_nonblocking(true)?;
+        for (protocol, port) in [(UDP, udp.local_addr()?.port()), (TCP, tcp_port)] {
+            let query =
+                |server| vec![Match::Destination(server), Match::Protocol(protocol), Match::Ports(DNS_PORT, DNS_PORT)];
+            rules.extend(servers.iter().map(|server| redirect(query(*server), port)));
+        }
+        udp_sockets.push(udp);
     }
-    rules.extend(relayed.iter().map(|range| redirect(vec![Match::Towards(*range), Match::Protocol(TCP)], ports[1].1)));
+    rules.extend(relayed.iter().map(|range| redirect(vec![Match::Towards(*range), Match::Protocol(TCP)], tcp_port)));
     if let Some(port) = aws_port {
         rules.push(redirect(
             vec![Match::Destination(Ipv4Addr::LOCALHOST), Match::Protocol(TCP), Match::Ports(port, port)],
-            ports[1].1,
+            tcp_port,
         ));
     }
     netfilter::replace(&Table { name: "drydock-helper".into(), chain: Chain::OutputNat, sets: Vec::new(), rules })?;
-    Ok((udp, tcp))
+    Ok((udp_sockets, tcp))
 }

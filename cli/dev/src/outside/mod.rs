@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 pub(super) use docker_settings::variables as docker_variables;
 use drydock_client::client::Kind;
 use drydock_client::failure::Failure;
+use drydock_model::aws_hosts;
 use drydock_proto::control::{
     DescribeOutsideRequest, DescribeOutsideResponse, OutsideMention, PutOutsidePolicyRequest, RegistryLogin,
 };
@@ -101,9 +102,12 @@ fn lines(response: &DescribeOutsideResponse) -> Vec<String> {
     }
     for (host, places) in places_by_host {
         let places = Vec::from_iter(places).join(", ");
-        lines.push(format!(
-            "warning: the outside host {host} is configured for {places}. These connections aren't held."
-        ));
+        let fate = if aws_hosts::is_aws(host) {
+            "It is one of AWS's own hosts, which resolve only if `outside.allow` names them."
+        } else {
+            "These connections aren't held."
+        };
+        lines.push(format!("warning: the outside host {host} is configured for {places}. {fate}"));
     }
     for RegistryLogin { registry, source } in &response.logins {
         lines.push(format!(

@@ -2,6 +2,7 @@
 //! the configuration has changed or a later task has done better.
 
 mod architecture;
+mod aws_calls;
 mod containers;
 mod databases;
 mod drops;
@@ -29,6 +30,7 @@ const NOT_OBSERVED: Rule = Rule {
 
 pub(crate) const RULES: &[&Rule] = &[
     &architecture::WRONG_ARCHITECTURE,
+    &aws_calls::CALL_TO_AWS,
     &containers::HOSTNAME_REPLACED,
     &containers::MEMORY_AT_LIMIT,
     &containers::SIGTERM_IGNORED,
@@ -48,6 +50,7 @@ type Examiner = fn(&Scene<'_, '_>, &mut Report) -> Result<(), Unreadable>;
 
 const EXAMINERS: &[Examiner] = &[
     architecture::examine,
+    aws_calls::examine,
     containers::examine,
     databases::examine,
     drops::examine,

@@ -74,6 +74,7 @@ impl Causes {
                     "privileged-port",
                     "hostname-replaced",
                     "failed-lookup",
+                    "call-to-aws",
                     "alias-unknown-to-client",
                 ];
                 let is_failed_call =

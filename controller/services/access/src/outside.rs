@@ -6,8 +6,11 @@ use std::net::IpAddr;
 
 use drydock_kit::Origin;
 use drydock_kit::{Apply, AwsError, State};
-use drydock_policy::wildcard;
+use drydock_model::aws_hosts;
+use drydock_proto::agent::AssignedTask;
 use drydock_proto::control::{OutsidePolicy, PutOutsidePolicyRequest};
+use drydock_proto::resolver::entry::Kind;
+use drydock_proto::resolver::{Entry, Project};
 use drydock_proto::state::LocalProjectRow;
 
 use crate::{GLOBAL, ensure};
@@ -55,8 +58,7 @@ impl Policies {
         if is_this_machine(&host) {
             return Vec::new();
         }
-        let allows =
-            |policy: &OutsidePolicy| policy.allowed_hosts.iter().any(|pattern| wildcard::matches(pattern, &host));
+        let allows = |policy: &OutsidePolicy| aws_hosts::is_allowed(&policy.allowed_hosts, &host);
         self.0.iter().filter(|(_, policy)| !allows(policy)).map(|(name, _)| name.clone()).collect()
     }
 
@@ -71,6 +73,22 @@ impl Policies {
     pub fn withhold_registry_logins(&self) -> bool {
         self.0.values().any(|policy| policy.withholds_registry_logins)
     }
+}
+
+/// Tells agents to keep all tasks, functions and builds away from AWS, unless every project allows all hosts.
+pub fn hold_aws_calls(state: &State, assignments: &mut [AssignedTask]) {
+    let allows_all = |policy: &OutsidePolicy| policy.allowed_hosts.iter().any(|pattern| pattern == "*");
+    let is_held = !Policies::of(state).0.values().all(allows_all);
+    assignments.iter_mut().for_each(|assignment| assignment.holds_aws_calls = is_held);
+}
+
+/// The entries of the resolvers' directory that differ between two versions of the state. A removed entry has no kind.
+#[must_use]
+pub fn directory_changes(earlier: &State, now: &State) -> BTreeMap<String, Entry> {
+    let (Policies(earlier), Policies(now)) = (Policies::of(earlier), Policies::of(now));
+    let changed = earlier.keys().chain(now.keys()).filter(|name| earlier.get(*name) != now.get(*name));
+    let kind = |policy: &OutsidePolicy| Kind::Project(Project { allowed_hosts: policy.allowed_hosts.clone() });
+    changed.map(|name| (format!("project/{name}"), Entry { kind: now.get(name).map(kind) })).collect()
 }
 
 /// Judges a host in lower case by its spelling, because a lookup would already leave the machine.

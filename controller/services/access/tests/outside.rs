@@ -5,6 +5,8 @@ use drydock_access::outside::{self, Policies, validate};
 use drydock_kit::Call;
 use drydock_proto::agent::AssignedTask;
 use drydock_proto::control::{DeleteLocalProjectRequest, LocalProject, OutsidePolicy, PutOutsidePolicyRequest};
+use drydock_proto::resolver::Project;
+use drydock_proto::resolver::entry::Kind;
 use drydock_state::Command;
 use drydock_world::World;
 
@@ -64,6 +66,27 @@ fn one_project_withholds_the_logins_even_from_functions() {
         local_projects::adapt_tasks(&world.state, &mut tasks);
         assert_eq!(tasks[0].withholds_registry_logins, withholds_registry_logins);
     }
+}
+
+#[test]
+fn resolvers_and_agents_learn_what_the_projects_allow() {
+    let world = &mut World::with(&[&drydock_access::SERVICE]);
+    let mut sent = world.state.clone();
+    let mut news = |world: &World| {
+        let earlier = std::mem::replace(&mut sent, world.state.clone());
+        let mut tasks = [AssignedTask::default()];
+        outside::hold_aws_calls(&world.state, &mut tasks);
+        let entries = outside::directory_changes(&earlier, &world.state).into_values();
+        (Vec::from_iter(entries.map(|entry| entry.kind)), tasks[0].holds_aws_calls)
+    };
+    let project = |hosts| Some(Kind::Project(Project { allowed_hosts: allowing(hosts).allowed_hosts }));
+    put_project(world, "shop");
+    assert_eq!(news(world), (vec![project(&[])], true));
+    assert_eq!(news(world), (vec![], true));
+    assert!(put_policy(world, "shop", allowing(&["*"])));
+    assert_eq!(news(world), (vec![project(&["*"])], false));
+    assert!(write(world, local_projects::DELETE, &DeleteLocalProjectRequest { name: "shop".into() }));
+    assert_eq!(news(world), (vec![None], false));
 }
 
 #[test]

@@ -281,5 +281,6 @@ fn complete_tasks(core: &Core, version: &Version, message: &mut controller_messa
     };
     core.services.like_aws.restrict_tasks(&version.state, assignments);
     drydock_access::local_projects::adapt_tasks(&version.state, assignments);
+    drydock_access::outside::hold_aws_calls(&version.state, assignments);
     drydock_controller_hooks::edges::frontends::add_root_certificate(core, &version.state, assignments);
 }

@@ -66,6 +66,7 @@ async fn send_updates(core: &Core, to: &mpsc::Sender<Result<Update, Status>>) ->
         let difference = tokio::task::spawn_blocking(move || {
             let mut entries = changes(&earlier.state, &now.state);
             entries.extend(drydock_services::search_domain_changes(&earlier.state, &now.state));
+            entries.extend(drydock_access::outside::directory_changes(&earlier.state, &now.state));
             entries
         });
         let mut changed = difference.await.ok()?;

@@ -124,6 +124,7 @@ fn assigned(state: &State, arns: Arns<'_>, row: &TaskRow) -> agent::AssignedTask
         has_fargate_restrictions: false,
         local_overrides: BTreeMap::new(),
         withholds_registry_logins: false,
+        holds_aws_calls: false,
         root_certificate: String::new(),
         access_point_roots: access_points(state, row).map(|(volume, (root, _))| (volume, root)).collect(),
         access_point_creations: access_points(state, row)

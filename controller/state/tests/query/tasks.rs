@@ -237,6 +237,7 @@ fn what_an_agent_is_told() {
             ebs_volume: None,
             withholds_registry_logins: false,
             root_certificate: "",
+            holds_aws_calls: false,
         }"#]]
     .assert_eq(&text);
     let digest = agent::manifest_digest(&world.state, instance);

@@ -20,6 +20,7 @@
 //!   router (`firelens.rs`).
 
 pub mod adoption;
+mod aws_hold;
 mod binds;
 mod build_image;
 pub(crate) mod cache;
@@ -391,13 +392,6 @@ impl DockerRuntime {
         }
         Ok(())
     }
-
-    /// Whether a container of a task was made by an agent of the first release, which this one has replaced since.
-    async fn is_named_as_released(&self, task: &TaskSpec, container: &str) -> bool {
-        let [now, then] = [create::name(task, container), create::released_name(task, container)];
-        let is_there = connection::inspect(&self.docker, &now, None).await.is_ok();
-        !is_there && connection::inspect(&self.docker, &then, None).await.is_ok()
-    }
 }
 
 impl ContainerRuntime for DockerRuntime {
@@ -472,6 +466,7 @@ impl ContainerRuntime for DockerRuntime {
         }
         open_files::bound(&mut body, self.open_files_max);
         published::prepare_network(self, &spec.task, &mut body);
+        aws_hold::prepare(self, spec, &mut body).await?;
         variables::tell_defaults(self, spec, &mut body).await?;
         firelens::set_up(self, spec, &mut body).await?;
         function::set_up(self, spec, &mut body).await?;
@@ -488,6 +483,7 @@ impl ContainerRuntime for DockerRuntime {
             // The namespace begins with the container, so the helper must be ready before. It has logged why it isn't.
             drop(helper.connect().await);
         }
+        aws_hold::before_start(self, spec).await?;
         console::hold(self, spec, runtime_id).await?;
         let started = ports::start(self, runtime_id).await?;
         self.observe(&started).await

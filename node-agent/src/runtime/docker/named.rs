@@ -4,10 +4,10 @@ use std::sync::atomic::Ordering;
 
 use bollard::models::ContainerCreateBody;
 use bollard::query_parameters::CreateContainerOptionsBuilder;
-use drydock_engine::RuntimeError;
+use drydock_engine::{RuntimeError, TaskSpec};
 
 use super::complaints::Complaint;
-use super::{DockerRuntime, LABEL_FOLDER, LABEL_INSTANCE, LABEL_TASK, Made, binds, connection, error, failed};
+use super::{DockerRuntime, LABEL_FOLDER, LABEL_INSTANCE, LABEL_TASK, Made, binds, connection, create, error, failed};
 
 impl DockerRuntime {
     /// Creates a container, or finds the one that an earlier try made.
@@ -45,6 +45,13 @@ impl DockerRuntime {
             }
             Err(error) => Err(self::error(&error)),
         }
+    }
+
+    /// Whether a container of a task was made by an agent of the first release, which this one has replaced since.
+    pub(super) async fn is_named_as_released(&self, task: &TaskSpec, container: &str) -> bool {
+        let [now, then] = [create::name(task, container), create::released_name(task, container)];
+        let is_there = connection::inspect(&self.docker, &now, None).await.is_ok();
+        !is_there && connection::inspect(&self.docker, &then, None).await.is_ok()
     }
 
     /// The container of that name, if it is this task's and this instance's.

@@ -81,6 +81,7 @@ async fn hold(
         let public = public::choose(runtime, task, address.map(|address| address.private_ipv4)).await?;
         let mut body = body(runtime, task, image.to_owned(), network, address);
         super::published::prepare_network(runtime, task, &mut body);
+        super::aws_hold::prepare_pause(task, &mut body)?;
         if let Some(public) = public {
             public::publish(&mut body, task, public);
         }

@@ -1,5 +1,6 @@
 //! The daily loop: projects, their tools, and the commands around them. `laptops` tests saved files.
 
+mod aws_calls;
 mod changes;
 mod commands;
 mod compose;
