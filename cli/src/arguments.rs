@@ -270,6 +270,15 @@ pub enum Command {
         #[arg(last = true)]
         command: Vec<std::ffi::OsString>,
     },
+    /// Passes a command of Git out of a check's sandbox.
+    #[command(hide = true)]
+    RelayGit {
+        /// The check's socket.
+        socket: PathBuf,
+        /// Git's arguments.
+        #[arg(last = true)]
+        arguments: Vec<String>,
+    },
     /// The health check of Drydock's image.
     #[command(hide = true)]
     ContainerHealth,

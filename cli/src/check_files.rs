@@ -5,7 +5,8 @@ use drydock_client::context::Context;
 use drydock_client::failure::{EXIT_INTERRUPTED, Failure};
 use drydock_client::options::{CLUSTER_DEFAULT, ENDPOINT_DEFAULT, Options};
 use drydock_client::output::Screen;
-use drydock_client::runtime::stop_signal;
+use drydock_client::runtime::{on_one_thread, stop_signal};
+use drydock_client::sandbox;
 use drydock_commands::check::{self, Arguments};
 use drydock_dev::check::Examination;
 use drydock_local::HAS_SERVERS;
@@ -17,22 +18,29 @@ pub(crate) async fn run(arguments: &Arguments, options: &Options, screen: Screen
     // A signal must not end the process before it has removed its folders.
     let interruption = stop_signal();
     let examination = Examination::prepare(arguments, options.region.as_deref(), &screen)?;
-    let examine = async |context| {
-        tokio::select! {
-            response = Box::pin(examination.run(context)) => response,
-            () = interruption => Err(Failure::Ended(EXIT_INTERRUPTED)),
-        }
+    // The sandbox's thread has a runtime of its own, and so needs a client of its own.
+    let examine = |endpoints: &str, cluster: String, cluster_is_named| {
+        examination.confined(|| {
+            on_one_thread(async {
+                let context = Context { client: Client::new(endpoints, false)?, screen, cluster, cluster_is_named };
+                tokio::select! {
+                    response = Box::pin(examination.run(context)) => response,
+                    () = interruption => Err(Failure::Ended(EXIT_INTERRUPTED)),
+                }
+            })
+        })
     };
     let response = if !examination.needs_cluster() {
         // The client never connects.
-        let client = Client::new(ENDPOINT_DEFAULT, false)?;
-        examine(Context { client, screen, cluster: CLUSTER_DEFAULT.to_owned(), cluster_is_named: false }).await
+        examine(ENDPOINT_DEFAULT, CLUSTER_DEFAULT.to_owned(), false)
     } else if HAS_SERVERS {
         let console = Console::new(&screen);
         let account = examination.account().clone();
         let (mut cluster, _notices) = Cluster::without_instances(account.region, account.id)?;
+        // A stack could otherwise have its controller send requests to the user's other clusters, as an SNS subscription does.
+        sandbox::limit_ports(&cluster.ports()).map_err(Failure::system("can't limit the cluster's ports"))?;
         let response = match cluster.start(screen, &console).await {
-            Ok(context) => examine(context).await,
+            Ok(context) => examine(&context.client.addresses().join(","), context.cluster, context.cluster_is_named),
             Err(failure) => Err(failure),
         };
         cluster.end(&console).await;

@@ -79,6 +79,7 @@ pub fn run(cli: Cli) -> Result<(), Failure> {
         Command::ProviderProxy { settings, command } => {
             runtime::on_one_thread(drydock_provider::run(&settings, &command))
         }
+        Command::RelayGit { socket, arguments } => drydock_dev::stack::relay_git(&socket, arguments),
         Command::NetworkHelper { folder } => processes::network_helper(&folder),
         Command::FunctionRunner { command } => runtime::on_one_thread(async {
             let ended = drydock_node_agent::functions::runner::run(command, runtime::stop_signal()).await;

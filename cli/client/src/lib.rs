@@ -21,6 +21,7 @@ pub mod parameter_files;
 pub mod programs;
 pub mod projects;
 pub mod runtime;
+pub mod sandbox;
 pub mod service_flags;
 pub mod sessions;
 pub mod standalone;

@@ -2,8 +2,6 @@
 
 mod change;
 
-use std::fs::Permissions;
-use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -13,7 +11,8 @@ use drydock_client::client::Kind;
 use drydock_client::context::Context;
 use drydock_client::failure::Failure;
 use drydock_client::output::Screen;
-use drydock_commands::check::{self, Arguments};
+use drydock_client::sandbox::Sandbox;
+use drydock_commands::check::{self, Arguments, Base, Files};
 use drydock_commands::stack::source::Wanted;
 use drydock_kit::resources::text;
 use drydock_local::projects::state;
@@ -24,7 +23,6 @@ use drydock_proto::control::{
     PutLocalProjectRequest,
 };
 use serde_json::Value;
-use tempfile::TempDir;
 
 use self::change::Earlier;
 use crate::stack::{self, Site};
@@ -37,8 +35,8 @@ pub struct Examination<'a> {
     saved_account: Option<Arc<Catalog>>,
     /// The version that `--against` names.
     earlier: Option<Earlier>,
-    /// Has the copies and the states, and is removed with this value.
-    folder: TempDir,
+    /// Has the copies and the states, which are removed with this value.
+    sandbox: Sandbox,
 }
 
 impl<'a> Examination<'a> {
@@ -47,6 +45,18 @@ impl<'a> Examination<'a> {
     /// # Errors
     /// The paths have no stack, or a file is wrong.
     pub fn prepare(arguments: &'a Arguments, region: Option<&str>, screen: &Screen) -> Result<Self, Failure> {
+        let base = arguments.against().map(|name| Base::open(name, arguments.paths(), Files::All)).transpose()?;
+        let sandbox = arguments.sandbox(base.as_ref())?;
+        sandbox.examine(&[], || Self::read(arguments, region, screen, base, sandbox.clone()))
+    }
+
+    fn read(
+        arguments: &'a Arguments,
+        region: Option<&str>,
+        screen: &Screen,
+        base: Option<Base>,
+        sandbox: Sandbox,
+    ) -> Result<Self, Failure> {
         let saved_account = arguments.saved_account(region)?;
         let has_exports = saved_account.as_ref().is_some_and(|catalog| catalog.account.exports.is_some());
         let exporters = if has_exports { Exporters::Account } else { Exporters::Repository };
@@ -61,11 +71,8 @@ impl<'a> Examination<'a> {
             plan.account.id = Some(account.account_id.clone());
             plan.account.region = Some(account.region.clone());
         }
-        let folder = tempfile::Builder::new().prefix("drydock-").permissions(Permissions::from_mode(0o700)).tempdir();
-        let folder = folder.map_err(Failure::system("can't create a temporary folder"))?;
-        let earlier =
-            arguments.against().map(|name| Earlier::prepare(name, arguments, &plan, exporters)).transpose()?;
-        Ok(Self { arguments, plan, saved_account, earlier, folder })
+        let earlier = base.map(|base| Earlier::prepare(base, arguments, &plan, exporters));
+        Ok(Self { arguments, plan, saved_account, earlier, sandbox })
     }
 
     /// The account and the region, as far as they are known.
@@ -85,6 +92,36 @@ impl<'a> Examination<'a> {
     #[must_use]
     pub fn main_file(&self) -> Option<PathBuf> {
         self.plan.sources.iter().find(|file| file.is_file()).map(|file| relative(file))
+    }
+
+    /// Does the work, which is meant to call [`Self::run`], on a thread in the sandbox.
+    ///
+    /// # Errors
+    /// Those of the work, or the sandbox can't be entered.
+    pub fn confined<T: Send>(&self, work: impl FnOnce() -> Result<T, Failure> + Send) -> Result<T, Failure> {
+        let cache = self.provider_cache();
+        if self.needs_cluster() {
+            std::fs::create_dir_all(&cache).map_err(Failure::system(format!("can't create {}", cache.display())))?;
+        }
+        self.sandbox.examine(&[cache], work)
+    }
+
+    /// The downloads of `drydock dev` are used if there are any, but a check creates no folder that lasts.
+    fn cache_folder(&self) -> PathBuf {
+        let of_dev = state::projects_folder().ok().and_then(|folder| self.shared_cache(&folder));
+        of_dev.unwrap_or_else(|| self.sandbox.own_folder().to_owned())
+    }
+
+    /// A check keeps no downloads of its own, so it uses Terraform's cache if the user has one.
+    fn provider_cache(&self) -> PathBuf {
+        let of_user = std::env::var_os("TF_PLUGIN_CACHE_DIR").and_then(|folder| self.shared_cache(folder.as_ref()));
+        of_user.unwrap_or_else(|| self.cache_folder().join(stack::PROVIDER_CACHE))
+    }
+
+    /// A cache in the repository could have providers of the repository's own.
+    fn shared_cache(&self, folder: &Path) -> Option<PathBuf> {
+        let folder = std::path::absolute(folder).ok().filter(|folder| !self.sandbox.repositories().controls(folder))?;
+        folder.canonicalize().ok().filter(|folder| folder.is_dir())
     }
 
     /// Deploys and examines all stacks.
@@ -112,14 +149,16 @@ impl<'a> Examination<'a> {
 
     /// Both versions of a project have the same name, and share their states and their stand-ins.
     fn site(&self, context: Context, plan: &Plan) -> Site {
-        let folder = self.folder.path();
-        // The downloads of `drydock dev` are used if there are any, but a check creates no folder that lasts.
-        let cache = state::projects_folder().ok().filter(|cache| cache.is_dir()).unwrap_or_else(|| folder.to_owned());
-        let mut site = Site::new(context, &self.plan.name, plan, folder, &cache);
+        let mut site = Site::new(context, &self.plan.name, plan, self.sandbox.work_folder(), &self.cache_folder());
         for (source, value) in self.saved_account.iter().flat_map(|catalog| catalog.account.values()) {
             site.account.values.entry(source).or_insert_with(|| value.into());
         }
-        Site { is_check: true, saved_account: self.saved_account.clone(), ..site }
+        Site {
+            is_check: true,
+            provider_cache: self.provider_cache(),
+            saved_account: self.saved_account.clone(),
+            ..site
+        }
     }
 
     async fn examine(&self, stacks: &Stacks, site: &Site) -> Result<CheckResponse, Failure> {
@@ -140,7 +179,7 @@ impl<'a> Examination<'a> {
             return;
         }
         let mut file = self.plan.folder.join(&resource.file);
-        if file.starts_with(self.folder.path()) {
+        if file.starts_with(self.sandbox.work_folder()) {
             let origin = self.plan.parts.iter().find_map(|part| match &part.stack {
                 Stack::Converted(converted) if part.name.as_ref().is_none_or(|name| *name == resource.stack) => {
                     converted.places.get(&resource.logical_id).cloned()

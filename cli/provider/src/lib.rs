@@ -30,6 +30,7 @@ use std::sync::Arc;
 
 use drydock_client::failure::{EXIT_INTERRUPTED, Failure};
 use drydock_client::programs::{self, Purpose};
+use drydock_client::sandbox;
 use drydock_surroundings::Lookup;
 pub use journal::{Event, Journal};
 pub use note::{Blame, Note};
@@ -79,6 +80,12 @@ pub struct Settings {
     pub journal: Option<PathBuf>,
 }
 
+/// The port at the end of an address.
+#[must_use]
+pub fn port_of(address: &str) -> Option<u16> {
+    address.trim_end_matches('/').rsplit_once(':')?.1.parse().ok()
+}
+
 /// Runs Terraform's command line behind the proxy, and ends as that command does.
 ///
 /// # Errors
@@ -107,6 +114,12 @@ pub async fn run(settings_file: &Path, command: &[OsString]) -> Result<(), Failu
         "Addr": { "Network": "unix", "String": socket.to_string_lossy() },
     }});
     let proxy = Arc::new(proxy::Proxy::start(settings, folder.path()).await?);
+    if proxy.settings.is_check {
+        // Only now is the relay's port known. Terraform and the provider are started from this thread.
+        let addresses = proxy.settings.controllers.iter().chain([&proxy.settings.aws_address]);
+        let ports = addresses.filter_map(|address| port_of(address)).chain([proxy.relay.address.port()]);
+        sandbox::limit_ports(&ports.collect::<Vec<_>>()).map_err(Failure::system("can't limit Terraform's ports"))?;
+    }
 
     let mut terraform = programs::async_command(program, Purpose::Own);
     terraform.args(arguments).env("TF_REATTACH_PROVIDERS", attachment.to_string());

@@ -96,6 +96,13 @@ impl Cluster {
         Ok((Self { folder, data, children, docker, _forwarder: forwarder }, notices))
     }
 
+    /// The ports of its controllers.
+    #[must_use]
+    pub fn ports(&self) -> Vec<u16> {
+        let controllers = self.children.layout().controllers.iter();
+        controllers.flat_map(|controller| [controller.api_port, controller.aws_port, controller.peer_port]).collect()
+    }
+
     /// Whether containers are real.
     #[must_use]
     pub fn has_docker(&self) -> bool {

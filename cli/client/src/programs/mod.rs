@@ -6,6 +6,8 @@ use std::collections::BTreeSet;
 use std::ffi::{OsStr, OsString};
 use std::process::Command;
 
+use crate::sandbox;
+
 /// The user's own list of further variables, with commas between the names. Only a variable can hold it, because a project's files
 /// must not be able to ask for the user's secrets.
 pub const PASSED_VARIABLES: &str = "DRYDOCK_PASS_ENV";
@@ -91,11 +93,18 @@ pub fn async_command(program: impl AsRef<OsStr>, purpose: Purpose) -> tokio::pro
     command(program, purpose).into()
 }
 
-/// The variables that the user's own project asks for by naming them in a text, such as a Compose file.
+/// The variables that the user's own project asks for by naming them in a text, such as a Compose file. A checked repository
+/// gets none in this way.
 #[must_use]
 pub fn named_in(text: &str) -> Vec<(OsString, OsString)> {
     let words: BTreeSet<&str> = text.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_').collect();
-    variables_where(|name| words.contains(name) && !has(allowed::OF_A_REPOSITORY, name))
+    variables_where(|name| words.contains(name) && !has(allowed::OF_A_REPOSITORY, name) && !sandbox::is_examining())
+}
+
+/// Whether Drydock may look this variable up for a project's file. A checked repository sees only what its Terraform would.
+#[must_use]
+pub fn is_visible(name: &str) -> bool {
+    !sandbox::is_examining() || Purpose::Terraform.allows(name, &passed())
 }
 
 /// The variables that lead a CDK app to the user's engine.

@@ -45,6 +45,14 @@ impl Base {
         Ok(Self { name: name.to_owned(), source })
     }
 
+    /// Where the earlier version's files are.
+    pub(super) fn location(&self) -> &Path {
+        match &self.source {
+            Source::Revision(revision) => &revision.copy,
+            Source::Path { earlier, .. } => earlier,
+        }
+    }
+
     /// The earlier version of a path, or else a clause that says why there is none.
     ///
     /// # Errors

@@ -1,6 +1,7 @@
 //! `drydock check`: what fails here, and what would fail on AWS.
 
 mod base;
+mod bounds;
 pub(crate) mod change;
 mod explain;
 mod fields;
@@ -245,6 +246,18 @@ pub fn run_offline(context: &Context, arguments: &Arguments) -> Result<(), Failu
     if let Some(Verb::Explain(rule)) = &arguments.verb {
         return explain::run(rule, screen);
     }
+    let base = arguments.against().map(|name| arguments.given_templates().base(name)).transpose()?;
+    let examine = || examine_offline(context, arguments, base.as_ref());
+    let Some((response, main_file)) = arguments.sandbox(base.as_ref())?.examine(&[], examine)? else { return Ok(()) };
+    report(arguments, response, main_file.as_deref(), screen)
+}
+
+/// The findings, and the file that stands for the stacks. `None` if the command follows a path, which has been printed.
+fn examine_offline(
+    context: &Context,
+    arguments: &Arguments,
+    base: Option<&Base>,
+) -> Result<Option<(CheckResponse, Option<PathBuf>)>, Failure> {
     let templates = arguments.given_templates();
     let stacks = templates.read(context)?;
     let outside = &Outside { account: arguments.saved_account(context.client.region())?, ..Outside::default() };
@@ -252,19 +265,17 @@ pub fn run_offline(context: &Context, arguments: &Arguments) -> Result<(), Failu
     let account = saved.map(|saved| saved.account_id.as_str()).or(templates.account_id.as_deref());
     let region = saved.map(|saved| saved.region.as_str());
     if let Some(Verb::Path(path)) = &arguments.verb {
-        return path::in_templates(path, &offline::deploy(&stacks, account, region, outside)?, screen);
+        let deployed = offline::deploy(&stacks, account, region, outside)?;
+        return path::in_templates(path, &deployed, &context.screen).map(|()| None);
     }
-    let main_file = stacks.last().map(|stack| Path::new(&stack.file));
-    let Some(name) = arguments.against() else {
-        return report(arguments, examine_templates(&stacks, account, region, outside)?, main_file, screen);
-    };
-    let base = templates.base(name)?;
+    let main_file = stacks.last().map(|stack| PathBuf::from(&stack.file));
+    let Some(base) = base else { return Ok(Some((examine_templates(&stacks, account, region, outside)?, main_file))) };
     let mut transition = Transition::default();
-    let earlier = templates.read_earlier(context, &stacks, &base, &mut transition)?;
+    let earlier = templates.read_earlier(context, &stacks, base, &mut transition)?;
     let versions = [Version { stacks: &earlier, outside }, Version { stacks: &stacks, outside }];
-    let mut response = examine_change(versions, account, region, &base, &mut transition)?;
-    transition.conclude(name, &mut response);
-    report(arguments, response, main_file, screen)
+    let mut response = examine_change(versions, account, region, base, &mut transition)?;
+    transition.conclude(&base.name, &mut response);
+    Ok(Some((response, main_file)))
 }
 
 /// Runs the command on a cluster.

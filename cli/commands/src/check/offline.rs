@@ -18,6 +18,7 @@ use drydock_kit::resources::entries;
 use drydock_proto::control::{CheckResponse, Coverage, FindingResource};
 use drydock_words::defaults::{DEFAULT_ACCOUNT, DEFAULT_REGION};
 
+use super::bounds::Bounds;
 use super::{Base, Files, Transition, fields};
 use crate::stack::assembly;
 use crate::stack::source::{self, StackInputs, Wanted, wrong};
@@ -47,6 +48,8 @@ pub(super) struct Templates {
     account: Option<PathBuf>,
     #[command(flatten)]
     pub(super) inputs: StackInputs,
+    #[command(flatten)]
+    pub(super) bounds: Bounds,
 }
 
 fn parse_account(text: &str) -> Result<String, &'static str> {
@@ -136,9 +139,18 @@ impl Templates {
         Ok(all)
     }
 
+    /// The values of `-f` or `--cdk`.
+    pub(super) fn checked(&self) -> &[PathBuf] {
+        self.cdk.as_ref().map_or(&self.files[..], std::slice::from_ref)
+    }
+
+    /// The other files that the options name.
+    pub(super) fn input_files(&self) -> Vec<PathBuf> {
+        self.inputs.files().chain(&self.account).cloned().collect()
+    }
+
     pub(super) fn base(&self, name: &str) -> Result<Base, Failure> {
-        let checked = self.cdk.as_ref().map_or(&self.files[..], std::slice::from_ref);
-        Base::open(name, checked, Files::Templates(checked))
+        Base::open(name, self.checked(), Files::Templates(self.checked()))
     }
 
     /// The earlier versions of the `current` stacks. One that is missing or broken is noted in the transition.

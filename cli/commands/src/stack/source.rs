@@ -424,6 +424,12 @@ impl StackInputs {
         self.parameters.is_empty() && self.parameter_files.is_empty() && self.tags.is_empty()
     }
 
+    pub(crate) fn files(&self) -> impl Iterator<Item = &PathBuf> {
+        let files =
+            self.parameters.iter().filter_map(|one| if let Parameter::File(file) = one { Some(file) } else { None });
+        self.parameter_files.iter().chain(files)
+    }
+
     /// Gives each stack the tags, and the parameters that it declares. As with `aws cloudformation deploy`, a file may have others too.
     pub(crate) fn give_to(&self, all: &mut [Wanted]) -> Result<(), Failure> {
         for parameter in &self.parameters {

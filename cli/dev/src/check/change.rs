@@ -6,7 +6,7 @@ use std::rc::Rc;
 
 use drydock_check::change::{Change, is_undecided};
 use drydock_client::failure::Failure;
-use drydock_commands::check::{self, Arguments, Base, Files, Transition, Version};
+use drydock_commands::check::{self, Arguments, Base, Transition, Version};
 use drydock_project::init::{Exporters, plan_for_check};
 use drydock_project::plan::{Account, Part, Plan, Stack};
 use drydock_proto::control::CheckResponse;
@@ -22,13 +22,7 @@ pub(super) struct Earlier {
 }
 
 impl Earlier {
-    pub(super) fn prepare(
-        name: &str,
-        arguments: &Arguments,
-        current: &Plan,
-        exporters: Exporters,
-    ) -> Result<Self, Failure> {
-        let base = Base::open(name, arguments.paths(), Files::All)?;
+    pub(super) fn prepare(base: Base, arguments: &Arguments, current: &Plan, exporters: Exporters) -> Self {
         let paths: Result<Vec<PathBuf>, String> = arguments.paths().iter().map(|path| base.counterpart(path)).collect();
         let plan = paths
             .and_then(|paths| plan_for_check(&paths, exporters).map_err(|error| base.readable(&error.to_string())));
@@ -37,9 +31,9 @@ impl Earlier {
             // An update happens in one account and one region.
             plan.account.id.clone_from(&current.account.id);
             plan.account.region.clone_from(&current.account.region);
-            if plan.parts.is_empty() { Err(format!("{name} has other stacks")) } else { Ok(plan) }
+            if plan.parts.is_empty() { Err(format!("{} has other stacks", base.name)) } else { Ok(plan) }
         });
-        Ok(Self { base, plan })
+        Self { base, plan }
     }
 
     pub(super) fn parts(&self) -> &[Part] {

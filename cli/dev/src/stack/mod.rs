@@ -3,6 +3,7 @@
 
 mod cdk;
 mod cloudformation;
+mod confinement;
 mod endpoint;
 mod environment;
 mod files;
@@ -32,6 +33,10 @@ use drydock_proto::control::ProjectFacts;
 use drydock_proto::ecs::{ListContainerInstancesRequest, Service};
 use drydock_surroundings::Surroundings;
 
+pub use self::confinement::relay_git;
+
+/// The usual name of [`Site::provider_cache`] in the cache folder.
+pub(super) const PROVIDER_CACHE: &str = "terraform.providers";
 /// The name of [`Site::build_lock`] in the state folder.
 pub(super) const BUILD_LOCK: &str = "build.lock";
 
@@ -50,6 +55,8 @@ pub struct Site {
     pub state_folder: PathBuf,
     /// The folder with the downloads of all projects.
     pub cache_folder: PathBuf,
+    /// The folder with Terraform's providers.
+    pub provider_cache: PathBuf,
     /// The account that the project is written for.
     pub account: Account,
     /// In a check, the account whose resources are used instead of stand-ins.
@@ -79,6 +86,7 @@ impl Site {
             outside: plan.outside.clone(),
             state_folder: state_folder.to_owned(),
             cache_folder: cache_folder.to_owned(),
+            provider_cache: cache_folder.join(PROVIDER_CACHE),
             account: plan.account.clone(),
             saved_account: None,
             ledger: state_folder.join("stand-ins.json"),

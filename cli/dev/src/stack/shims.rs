@@ -39,7 +39,8 @@ pub(super) async fn resolve(program: &Path, folder: &Path, runner: &Runner) -> R
     let Some(owner) = manager(program) else { return Ok(wrapped(program).unwrap_or_else(|| program.to_owned())) };
     let name = files::name(program);
     let mut command = runner.manager_command(&owner, folder);
-    let ending = runner.run(command.arg("which").arg(&*name), |_| {}).await?;
+    command.arg("which").arg(&*name);
+    let ending = runner.run(&mut command, |_| {}).await?;
     // The project's files decide on the response, so it must not be able to name an interpreter.
     let named = ending.last_lines.lines().filter_map(|line| Path::new(line).canonicalize().ok());
     let chosen = named.filter(|path| ending.status.success() && path.ends_with(&*name));

@@ -80,7 +80,7 @@ fn read_file(path: &Path) -> Result<Plan, Failure> {
 }
 
 pub(super) fn user_shell(name: &str) -> Option<String> {
-    std::env::var(name).ok()
+    std::env::var(name).ok().filter(|_| drydock_client::programs::is_visible(name))
 }
 
 pub(super) fn from_text(

@@ -2,6 +2,7 @@
 
 mod programs;
 mod reviewer;
+mod sandbox;
 mod terragrunt;
 
 use std::collections::BTreeMap;

@@ -42,7 +42,7 @@ pub(super) struct Commit {
 #[derive(Debug)]
 pub(super) struct Revision {
     top: PathBuf,
-    copy: PathBuf,
+    pub(super) copy: PathBuf,
     _folder: TempDir,
 }
 
@@ -230,6 +230,9 @@ impl Commit {
                 continue;
             }
             if INSTALLED.iter().any(|name| path.ends_with(name)) {
+                links.push((path, original));
+            } else if is_setting && original.is_symlink() {
+                // Only the sandbox may decide whether the link's target can be read.
                 links.push((path, original));
             } else if is_setting && original.is_file() {
                 fs::copy(&original, target).map_err(Failure::system(format!("can't copy {}", original.display())))?;

@@ -1,9 +1,11 @@
 //! Synthesizes a CDK app. The `cdk` command runs in a folder of ours, where it keeps the assembly and the results of its lookups. Only
-//! the app itself runs in the project's folder.
+//! the app itself runs in the project's folder, or in a check's copy of it.
 
+mod copy;
 mod lookups;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::sync::Once;
 
@@ -20,7 +22,7 @@ use serde_json::{Value, json};
 use self::lookups::{Answers, Lookup};
 use super::environment::find_program;
 use super::progress::Progress;
-use super::tool::Runner;
+use super::tool::{Runner, Tool};
 use super::{Site, files, package_logins};
 use crate::check::plain;
 use crate::outside::docker_variables;
@@ -55,8 +57,8 @@ struct Manifest {
     missing: Vec<Lookup>,
 }
 
-/// Our `app.sh` and `cdk.json`.
-fn settings(app: &Cdk) -> Result<(String, Value), Failure> {
+/// Our `app.sh`, which runs the app in `folder`, and our `cdk.json`.
+fn settings(app: &Cdk, folder: &Path) -> Result<(String, Value), Failure> {
     let file = app.folder.join("cdk.json");
     let original: Settings = files::read_json(&file)?;
     let command = original.app.ok_or_else(|| wrong(&file, "the file is missing, or has no `app`"))?;
@@ -65,7 +67,7 @@ fn settings(app: &Cdk) -> Result<(String, Value), Failure> {
     // The results of lookups name a real account's resources.
     context.retain(|key, _| !key.contains(":account="));
     context.extend(app.context.iter().map(|(key, value)| (key.clone(), value.as_str().into())));
-    let script = script(&app.folder, original.build.as_deref(), &command)?;
+    let script = script(folder, original.build.as_deref(), &command)?;
     Ok((script, json!({ "app": "sh app.sh", "context": context })))
 }
 
@@ -92,24 +94,23 @@ fn program(app: &Cdk) -> Result<PathBuf, Failure> {
 /// The app's stacks, in the order of their deployment.
 pub(super) async fn synthesize(app: &Cdk, site: &Site) -> Result<Vec<Wanted>, Failure> {
     let screen = site.context.screen;
-    let (script, mut settings) = settings(app)?;
-    let program = program(app)?;
     let runner = Runner::open(site).await?;
     let folder = runner.folder.join("cdk");
     let output = folder.join("cdk.out");
+    let copy = runner.sandbox().map(|sandbox| copy::of(&app.folder, &folder.join("copy"), sandbox)).transpose()?;
+    let (script, mut settings) = settings(app, copy.as_ref().unwrap_or(&app.folder))?;
+    let program = program(app)?;
     files::write(&folder.join("app.sh"), &script)?;
 
     screen.note("Synthesizing the CDK app.");
     let mut command = runner.command(&program, &folder, Purpose::App);
-    if site.outside.withholds_package_logins {
-        command.envs(package_logins::withhold(&runner.home)?);
-    } else if package_logins::may_exist(&runner.home) {
-        static ANNOUNCEMENT: Once = Once::new();
-        ANNOUNCEMENT.call_once(|| screen.note(package_logins::NOTE));
-    }
-    // The app may run Docker to bundle its assets.
-    let docker_variables = docker_variables(&site.outside, &runner.folder)?;
-    command.envs(programs::engine_variables()).envs(docker_variables.iter().cloned());
+    let docker_variables = if runner.sandbox().is_some() {
+        // `cdk` can't ask the cluster for it.
+        command.env("CDK_DEFAULT_ACCOUNT", &runner.endpoint.account);
+        Vec::new()
+    } else {
+        lend_logins(&mut command, &runner, site)?
+    };
     command.envs(VARIABLES).args(["synth", "--quiet", "--no-notices", "--output"]).arg(&output);
     // A check has no account that could answer, and builds no asset.
     if site.is_check {
@@ -141,10 +142,24 @@ pub(super) async fn synthesize(app: &Cdk, site: &Site) -> Result<Vec<Wanted>, Fa
     Ok(stacks)
 }
 
+/// Gives the app the logins that the project doesn't withhold. Returns the variables for Docker's command.
+fn lend_logins(command: &mut Tool, runner: &Runner, site: &Site) -> Result<Vec<(&'static str, OsString)>, Failure> {
+    if site.outside.withholds_package_logins {
+        command.envs(package_logins::withhold(&runner.home)?);
+    } else if package_logins::may_exist(&runner.home) {
+        static ANNOUNCEMENT: Once = Once::new();
+        ANNOUNCEMENT.call_once(|| site.context.screen.note(package_logins::NOTE));
+    }
+    // The app may run Docker to bundle its assets.
+    let docker_variables = docker_variables(&site.outside, &runner.folder)?;
+    command.envs(programs::engine_variables()).envs(docker_variables.iter().cloned());
+    Ok(docker_variables)
+}
+
 /// Synthesizes until the app misses no context. The cluster answers first, and whatever it lacks gets a stand-in.
 async fn run_until_answered(
     runner: &Runner,
-    command: &mut tokio::process::Command,
+    command: &mut Tool,
     mut settings: Value,
     folder: &Path,
     site: &Site,
@@ -172,7 +187,7 @@ async fn run_until_answered(
         lookups.extend(missing);
     }
     Err(Failure::Other(format!(
-        "`cdk synth` failed:\n{last_lines}\nThe app can reach only the cluster, so its packages must be installed. Of your own \
+        "`cdk synth` failed:\n{last_lines}\nThe app can't reach the network, so its packages must be installed. Of your own \
          variables, it gets those that {} names.",
         programs::PASSED_VARIABLES
     )))
@@ -236,7 +251,7 @@ mod tests {
         let cache = r#"{"vpc-provider:account=111122223333:region=eu-west-1": {}, "a": 0, "c": 3}"#;
         let (_guard, folder) = files::tree(&[("cdk.json", original), ("cdk.context.json", cache)]);
         let app = Cdk { folder, context: [("b".into(), "2".into())].into(), stack: None };
-        let (script, settings) = settings(&app).unwrap();
+        let (script, settings) = settings(&app, &app.folder).unwrap();
         assert_eq!(settings, json!({ "app": "sh app.sh", "context": { "a": 1, "b": "2", "c": 3 } }));
         assert!(script.ends_with("\nnode app.js\n"), "{script}");
     }

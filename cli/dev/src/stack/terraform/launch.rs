@@ -3,18 +3,18 @@
 use drydock_client::failure::Failure;
 use drydock_client::programs::Purpose;
 use drydock_provider::Settings;
-use tokio::process::Command;
 
 use super::state::State;
 use super::steps::JOURNAL_FILE;
 use super::workspace::{Prepared, Workspace};
 use crate::stack::files;
+use crate::stack::tool::Tool;
 
 /// Much of an `apply` is the provider's idle waiting, which the default of 10 would queue up.
 const PARALLELISM: &str = "-parallelism=32";
 
 /// The prepared command line, to which further arguments can be added.
-pub(super) fn command(workspace: &Workspace<'_>, prepared: &Prepared) -> Result<Command, Failure> {
+pub(super) fn command(workspace: &Workspace<'_>, prepared: &Prepared) -> Result<Tool, Failure> {
     let site = workspace.site;
     let runner = &workspace.runner;
     let mut command = match workspace.aws_provider()? {
@@ -44,8 +44,7 @@ pub(super) fn command(workspace: &Workspace<'_>, prepared: &Prepared) -> Result<
             };
             let settings_file = runner.folder.join("proxy.json");
             files::write_json(&settings_file, &settings)?;
-            let drydock = std::env::current_exe().map_err(Failure::system("can't find this program"))?;
-            let mut command = runner.command(&drydock, &workspace.root, Purpose::Terraform);
+            let mut command = runner.proxy_command(&workspace.root)?;
             command.arg("provider-proxy").arg(settings_file).arg("--").arg(&workspace.executable);
             command
         }

@@ -16,14 +16,13 @@ use drydock_terraform::{
 };
 use serde::Deserialize;
 use serde_json::{Value, json};
-use tokio::process::Command;
 
 use super::mirror::{Listing, Mirror};
 use super::report;
 use super::survey::{LOCK_FILE, Survey, unreadable};
 use crate::stack::environment::find_program;
 use crate::stack::progress::Progress;
-use crate::stack::tool::Runner;
+use crate::stack::tool::{Runner, Tool};
 use crate::stack::{Site, files, shims, tool};
 
 pub(super) const STATE_FILE: &str = "terraform.tfstate";
@@ -44,7 +43,7 @@ const RETRIES_MAX: u32 = 7;
 
 /// A copy that is ready to be run.
 pub(super) struct Prepared {
-    pub(super) command: Command,
+    pub(super) command: Tool,
     pub(super) configuration: Configuration,
     /// The resources and data sources that were replaced in the copy.
     pub(super) replaced: Vec<Replaced>,
@@ -119,10 +118,7 @@ impl<'a> Workspace<'a> {
         let folder = if survey.root.starts_with(&runner.folder) { &site.project_folder } else { &survey.root };
         let executable = shims::resolve(&program, folder, &runner).await?;
         let caches = site.cache_folder.canonicalize().map_err(files::cannot("find", &site.cache_folder))?;
-        // A check keeps no downloads of its own, so it uses Terraform's cache if the user has one.
-        let users_cache = std::env::var_os("TF_PLUGIN_CACHE_DIR").filter(|_| site.is_check).map(PathBuf::from);
-        let users_cache = users_cache.and_then(|folder| folder.canonicalize().ok());
-        let provider_cache = users_cache.unwrap_or_else(|| caches.join("terraform.providers"));
+        let provider_cache = std::path::absolute(&site.provider_cache).map_err(files::cannot("find", &caches))?;
         let packs_code = survey.modules.values().any(|module| module.providers.contains("archive"));
         let is_excluded =
             |path: &Path| path == caches || path == runner.folder || (path.ends_with("node_modules") && !packs_code);
@@ -233,7 +229,8 @@ impl<'a> Workspace<'a> {
     /// Version managers choose by `required_version`, so this is asked before the copy is edited. The command reads no backend.
     async fn version(&self) -> Result<Option<String>, Failure> {
         let mut command = self.runner.command(&self.executable, &self.root, Purpose::Terraform);
-        let output = self.runner.run(command.args(["version", "-json"]), |_| {}).await?.last_lines;
+        command.args(["version", "-json"]);
+        let output = self.runner.run(&mut command, |_| {}).await?.last_lines;
         // Warnings and a version manager's messages may surround the document.
         let documents =
             output.match_indices('{').map(|(start, _)| serde_json::Deserializer::from_str(&output[start..]));
@@ -295,19 +292,16 @@ impl<'a> Workspace<'a> {
             static ANNOUNCEMENT: Once = Once::new();
             ANNOUNCEMENT.call_once(|| screen.note(LOGINS_NOTE));
         }
-        let purpose = if has_logins { Purpose::Download } else { Purpose::AnonymousDownload };
-        let mut command = self.runner.command(&self.executable, &self.root, purpose);
+        let mut command = self.runner.download_command(&self.executable, &self.root, has_logins)?;
         command.args(arguments).arg("-no-color").env("TF_PLUGIN_CACHE_DIR", &self.provider_cache);
         if !self.survey.root.join(LOCK_FILE).exists() {
             // Terraform otherwise uses the cache only for providers whose checksums it has.
             command.env("TF_PLUGIN_CACHE_MAY_BREAK_DEPENDENCY_LOCK_FILE", "1");
         }
-        if has_logins && let Some(Ok(settings)) = std::env::var_os("TF_CLI_CONFIG_FILE").map(std::path::absolute) {
-            command.env("TF_CLI_CONFIG_FILE", settings);
-        }
         if self.program.ends_with("tofu") {
             // OpenTofu allows variables in the sources of modules.
             command.args(self.variable_options());
+            command.lend(&self.stack.var_files);
         }
         let mut progress = Progress::new(screen, "installing");
         let observe = |line: Option<&str>| {
@@ -340,8 +334,15 @@ impl<'a> Workspace<'a> {
         };
         let folder = self.root.join(".terraform/providers").join(&aws.source).join(&aws.version);
         let platforms = files::list(&folder).map_err(files::cannot("read", &folder))?;
-        let mut paths = platforms.iter().filter_map(|platform| files::list(platform).ok()).flatten();
-        match paths.find(|path| files::name(path).starts_with("terraform-provider-aws") && path.is_file()) {
+        // They are links into the user's mirror or cache.
+        let list =
+            move || Ok(platforms.iter().flat_map(|platform| files::list(platform)).flatten().collect::<Vec<_>>());
+        let paths = if let Some(sandbox) = self.runner.sandbox() { sandbox.outside(list) } else { list() };
+        match paths
+            .map_err(files::cannot("read", &folder))?
+            .into_iter()
+            .find(|path| files::name(path).starts_with("terraform-provider-aws") && path.is_file())
+        {
             Some(program) => Ok(Some((aws, program))),
             None => Err(Failure::Other(format!("the AWS provider's program isn't in {}", folder.display()))),
         }

@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, Read as _, Seek as _};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use drydock_client::failure::Failure;
 use drydock_client::programs::{self, Purpose};
+use drydock_client::sandbox::{self, Role, Sandbox};
 use serde_json::{Value, json};
 
 use crate::compose::Source;
@@ -30,6 +31,8 @@ pub(super) struct Compose<'a> {
     first_arguments: &'static [&'static str],
     source: &'a Source,
     project_folder: &'a Path,
+    /// A Compose file can name any file for its variables.
+    sandbox: Option<Sandbox>,
     /// Whether it is version 1.
     pub(super) is_legacy: bool,
 }
@@ -42,15 +45,17 @@ struct Output {
 
 impl<'a> Compose<'a> {
     pub(super) fn find(source: &'a Source, project_folder: &'a Path) -> Result<Self, Failure> {
+        let sandbox = sandbox::for_programs()?;
         for (program, first_arguments) in PROGRAMS {
             let mut command = programs::command(program, Purpose::Compose);
-            let version = run(command.args(first_arguments).args(["version", "--short"]).stdin(Stdio::null()));
+            let version = run(command.args(first_arguments).args(["version", "--short"]), sandbox.as_ref());
             if let Ok(Output { is_success: true, stdout, .. }) = version {
                 return Ok(Self {
                     program,
                     first_arguments,
                     source,
                     project_folder,
+                    sandbox,
                     is_legacy: stdout.starts_with("1."),
                 });
             }
@@ -74,7 +79,8 @@ impl<'a> Compose<'a> {
     /// The variables that are set, in the environment or in the project's `.env`. Compose fills them into a service that asks for them.
     pub(super) fn variables(&self, names: &[&str]) -> Result<BTreeMap<String, String>, Failure> {
         let probe = json!({ "services": { "probe": { "image": "probe", "environment": names } } });
-        let file = tempfile::NamedTempFile::new().map_err(Failure::system("can't create a temporary file"))?;
+        let file = tempfile::NamedTempFile::new_in(temporary_folder(self.sandbox.as_ref()));
+        let file = file.map_err(Failure::system("can't create a temporary file"))?;
         std::fs::write(&file, probe.to_string()).map_err(Failure::system("can't write a temporary file"))?;
         let mut command = self.command();
         command.arg("--file").arg(file.path()).arg("--project-directory").arg(self.project_folder);
@@ -106,7 +112,7 @@ impl<'a> Compose<'a> {
     fn run_config(&self, mut command: Command) -> Result<(Value, Vec<String>), Failure> {
         // Compose 1 has no JSON, and later versions can't print a build's SSH keys in it.
         command.arg("config");
-        let output = run(&mut command).map_err(Failure::system("can't run Docker Compose"))?;
+        let output = run(&mut command, self.sandbox.as_ref()).map_err(Failure::system("can't run Docker Compose"))?;
         let mut messages = messages(&output.stderr);
         if !output.is_success {
             if self.is_legacy {
@@ -138,11 +144,25 @@ fn messages(stderr: &str) -> Vec<String> {
     messages
 }
 
-fn run(command: &mut Command) -> io::Result<Output> {
+fn temporary_folder(sandbox: Option<&Sandbox>) -> PathBuf {
+    sandbox.map_or_else(std::env::temp_dir, |sandbox| sandbox.home(Role::Untrusted))
+}
+
+fn run(command: &mut Command, sandbox: Option<&Sandbox>) -> io::Result<Output> {
     // Unlike pipes, these unnamed files can't fill up while this thread waits.
-    let stdout = tempfile::tempfile()?;
-    let stderr = tempfile::tempfile()?;
-    let mut child = command.stdout(stdout.try_clone()?).stderr(stderr.try_clone()?).spawn()?;
+    let stdout = tempfile::tempfile_in(temporary_folder(sandbox))?;
+    let stderr = tempfile::tempfile_in(temporary_folder(sandbox))?;
+    command.stdin(Stdio::null()).stdout(stdout.try_clone()?).stderr(stderr.try_clone()?);
+    let mut child = match sandbox {
+        None => command.spawn()?,
+        Some(sandbox) => {
+            let access = sandbox.admit(command, Role::Untrusted);
+            sandbox.spawn(command, access, |mut command| {
+                let child = command.spawn();
+                (command, child)
+            })?
+        }
+    };
     let start = Instant::now();
     while start.elapsed() < RUN_TIME_MAX {
         if let Some(status) = child.try_wait()? {

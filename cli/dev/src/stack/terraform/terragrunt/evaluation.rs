@@ -6,7 +6,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
 use drydock_client::failure::Failure;
-use drydock_client::programs::Purpose;
+use drydock_client::programs;
 use drydock_commands::stack::source::{read, wrong};
 use drydock_surroundings::{Invention, Need, plain_value};
 use serde::Deserialize;
@@ -129,11 +129,12 @@ impl<'a> Evaluator<'a> {
 
         // An older version would take `render` for a command of Terraform, and fetch the source for it.
         let mut is_older = false;
-        let mut help = runner.command(&program, &folders.unit, Purpose::Terraform);
+        let mut help = runner.evaluator_command(&program, &folders.unit);
+        help.arg("--help");
         let observe = |line: Option<&str>| {
             is_older |= line.and_then(|line| line.split_whitespace().next()) == Some("render-json")
         };
-        runner.run(help.arg("--help"), observe).await?;
+        runner.run(&mut help, observe).await?;
         Ok(Self {
             site,
             runner,
@@ -212,7 +213,9 @@ impl<'a> Evaluator<'a> {
             repository: tree.place_of(repository),
             unit: tree.place_of(unit),
             account: &self.runner.endpoint.account,
-            environment: &variables_of_shell.filter(|(name, _)| !name.starts_with("AWS_")).collect(),
+            environment: &variables_of_shell
+                .filter(|(name, _)| !name.starts_with("AWS_") && programs::is_visible(name))
+                .collect(),
             values: &self.site.account.values,
             variables,
         };
@@ -258,7 +261,7 @@ impl<'a> Evaluator<'a> {
         files::remove(&marks)?;
         files::create_folder(&marks)?;
         let folder = self.tree().place_of(&self.folders.unit);
-        let mut command = self.runner.command(&self.program, &folder, Purpose::Terraform);
+        let mut command = self.runner.evaluator_command(&self.program, &folder);
         if self.is_older {
             command.args(["render-json", "--terragrunt-no-color"]).env("TERRAGRUNT_TFPATH", work.join("terraform"));
         } else {

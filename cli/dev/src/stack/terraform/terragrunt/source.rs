@@ -3,7 +3,6 @@
 use std::path::{Component, Path, PathBuf};
 
 use drydock_client::failure::Failure;
-use drydock_client::programs::Purpose;
 use drydock_commands::stack::source::wrong;
 use serde_json::{Value, json};
 
@@ -102,18 +101,12 @@ impl Source {
         })?;
         let program = shims::resolve(&program, &folders.unit, runner).await?;
         let has_logins = !site.outside.withholds_terraform_logins;
-        let (purpose, logins) = if has_logins {
-            (Purpose::Download, ", which may use your logins")
-        } else {
-            (Purpose::AnonymousDownload, "")
-        };
+        let logins = if has_logins { ", which may use your logins" } else { "" };
         site.context.screen.note(&format!("Downloading the unit's source{logins}."));
-        let mut command = runner.command(&program, &folder, purpose);
-        if has_logins && let Some(Ok(settings)) = std::env::var_os("TF_CLI_CONFIG_FILE").map(std::path::absolute) {
-            command.env("TF_CLI_CONFIG_FILE", settings);
-        }
+        let mut command = runner.download_command(&program, &folder, has_logins)?;
+        command.args(["get", "-no-color"]);
         let mut progress = Progress::new(site.context.screen, "downloading");
-        let ending = runner.run(command.args(["get", "-no-color"]), |_| progress.report_if_due()).await?;
+        let ending = runner.run(&mut command, |_| progress.report_if_due()).await?;
         // The command also fails because the call has no arguments, so only the files tell whether the download has worked.
         let installed = folder.join(".terraform/modules").join(CALL);
         if !installed.join(inside).is_dir() {
