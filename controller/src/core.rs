@@ -28,6 +28,7 @@ use crate::blobs::Blobs;
 use crate::control::edges::Edges;
 use crate::control::execs::Execs;
 use crate::control::findings::Checks;
+use crate::keys::Keeper;
 use crate::leader::Leader;
 use crate::limits::{LEADER_WAIT_MAX, READ_INDEX_WAIT_MAX, STALL_MIN};
 use crate::membership::identity::Seeds;
@@ -91,6 +92,7 @@ pub(crate) struct Core {
     pub(crate) uploads: Opaque<Uploads>,
     /// Opens what parameters and secrets hold.
     pub(crate) vault: Opaque<Vault>,
+    pub(crate) keys: Opaque<Keeper>,
     pub(crate) access: Opaque<Access>,
     pub(crate) audit: Arc<Audit>,
     pub(crate) metrics: Opaque<Metrics>,

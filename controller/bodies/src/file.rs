@@ -3,14 +3,15 @@
 //! A body that can't be read is only noted. SQLite trusts its own pointers, so a write to a damaged file could destroy other bodies. After
 //! any damage, the file is therefore checked before the next write, and rebuilt if necessary.
 
+use std::borrow::Cow;
 use std::collections::{BTreeSet, VecDeque};
 use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 
-use drydock_consensus::SnapshotError;
 use drydock_consensus::node::SNAPSHOTS;
+use drydock_consensus::{Cipher, SnapshotError};
 use drydock_state::bodies::{BodyStore, Place};
 use rusqlite::Connection;
 
@@ -66,6 +67,7 @@ struct Garbage {
 /// One controller's store.
 pub struct BodyFile {
     path: PathBuf,
+    cipher: Cipher,
     access: Mutex<Access>,
     garbage: Mutex<Garbage>,
     /// The ids of the bodies that couldn't be read, until they are released.
@@ -97,8 +99,14 @@ impl BodyFile {
     #[must_use]
     pub fn within(data: &Path) -> Self {
         let path = data.join(SNAPSHOTS).join(NAME);
-        let (access, garbage, damaged, fault) = Default::default();
-        Self { path, access, garbage, damaged, on_damage: Box::new(|| ()), fault }
+        let (cipher, access, garbage, damaged, fault) = Default::default();
+        Self { path, cipher, access, garbage, damaged, on_damage: Box::new(|| ()), fault }
+    }
+
+    /// With the keys of the data folder. Sizes and checksums remain those of the plain text, so they are the same on every controller.
+    #[must_use]
+    pub fn with_cipher(self, cipher: &Cipher) -> Self {
+        Self { cipher: cipher.clone(), ..self }
     }
 
     /// Has a function called after each read that fails.
@@ -231,7 +239,12 @@ impl BodyFile {
             return None;
         }
         let found = self.with_connection(&mut access, |connection| database::select(connection, place.id));
-        let body = found.flatten().filter(|body| crc32fast::hash(body) == place.checksum);
+        let plain = |stored: Vec<u8>| {
+            // Encryption makes a body longer.
+            let is_plain = u32::try_from(stored.len()) == Ok(place.size);
+            if is_plain { Some(stored) } else { self.cipher.open(&stored).ok().map(Cow::into_owned) }
+        };
+        let body = found.flatten().and_then(plain).filter(|body| crc32fast::hash(body) == place.checksum);
         // The check that a first failure has caused needn't be repeated.
         if body.is_none() && !lock(&self.damaged).contains(&place.id) {
             access.health = access.health.max(Health::Suspect);
@@ -318,7 +331,9 @@ impl BodyStore for BodyFile {
             let insert = |(offset, body): (u64, &&[u8])| {
                 let size =
                     u32::try_from(body.len()).map_err(|error| rusqlite::Error::ToSqlConversionFailure(error.into()))?;
-                let id = database::insert(connection, first_id.map(|first| first + offset), body)?;
+                let stored =
+                    self.cipher.seal(body).map_err(|error| rusqlite::Error::ToSqlConversionFailure(error.into()))?;
+                let id = database::insert(connection, first_id.map(|first| first + offset), &stored)?;
                 Ok(Place { id, size, checksum: crc32fast::hash(body) })
             };
             (0..).zip(bodies).map(insert).collect()

@@ -113,6 +113,22 @@ fn a_flipped_bit_in_the_structure_never_changes_a_body_or_ends_the_writing() {
 }
 
 #[test]
+fn bodies_are_encrypted_and_those_in_plain_text_stay_readable() {
+    let (folder, cipher) = (folder(), drydock_consensus::Cipher::default());
+    let file = BodyFile::within(folder.path()).with_cipher(&cipher);
+    let earlier = b"DRYSEAL1 is only the beginning of this body";
+    let plain = file.write(&[earlier]).unwrap()[0];
+    cipher.seal_with(&drydock_consensus::cipher::Key { id: 1, bytes: [1; 32] });
+    let sealed = file.write(&[b"correct horse"]).unwrap()[0];
+    assert_eq!(file.read(plain).unwrap(), earlier);
+    assert_eq!(file.read(sealed).unwrap(), b"correct horse");
+    drop(file);
+    let bytes = std::fs::read(folder.path().join("snapshots/bodies.sqlite")).unwrap();
+    assert!(!String::from_utf8_lossy(&bytes).contains("correct horse"));
+    assert_eq!(BodyFile::within(folder.path()).read(sealed), None);
+}
+
+#[test]
 fn a_released_body_is_found_for_a_peer_until_a_snapshot_is_recorded() {
     let folder = folder();
     let file = BodyFile::within(folder.path());

@@ -48,7 +48,7 @@ async fn obtain(core: &Core, told: &[PeerReport]) -> Result<(), String> {
     on_disk(core, |core| core.vault.reload()).await?;
     let voters = core.directory.now().voters();
     let is_lacking = || core.vault.is_empty() || core.keys_of_all(told).may_encrypt(core.me, voters) == Some(false);
-    if core.disk.keys.is_given || !is_lacking() {
+    if core.keys.is_given || !is_lacking() {
         return Ok(());
     }
     let has_keys = |(id, keys): (u64, Option<Vec<String>>)| keys.is_some_and(|keys| !keys.is_empty()).then_some(id);

@@ -60,7 +60,7 @@ pub(crate) fn verify(archive: &mut Unpacking<impl Read>) -> Result<(), RecoveryE
 
 /// Writes the blobs of a backup into a data folder. Each blob must match its digest.
 pub(crate) fn unpack(archive: &mut Unpacking<impl Read>, data: &Path, cipher: &Cipher) -> Result<(), RecoveryError> {
-    let (folder, mut open) = (Arc::new(Folder::encrypted(data, cipher)), None::<Incoming>);
+    let (folder, mut open) = (Arc::new(Folder::open(data, cipher)), None::<Incoming>);
     let failed = |error: BlobError| match error {
         BlobError::Other(_) | BlobError::TooLarge => {
             RecoveryError::Content("a blob doesn't match its digest".to_owned())

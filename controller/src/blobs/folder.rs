@@ -67,25 +67,10 @@ fn mark(digest: &str) -> Mark {
     first.unwrap_or_default().to_be_bytes()
 }
 
-impl super::Blobs {
-    /// With the keys of the data folder.
-    pub(crate) fn with_cipher(self, cipher: &Cipher) -> Self {
-        Self { folder: Arc::new(Folder::at(self.folder.path.clone(), cipher)), ..self }
-    }
-}
-
 impl Folder {
-    /// That of a data folder, without what an earlier process didn't finish. It has no keys, which is enough to list it.
-    pub(crate) fn open(data: &Path) -> Self {
-        Self::encrypted(data, &Cipher::default())
-    }
-
-    /// Like [`Self::open`], with the keys of the data folder.
-    pub(crate) fn encrypted(data: &Path, cipher: &Cipher) -> Self {
-        Self::at(data.join(FOLDER), cipher)
-    }
-
-    fn at(path: PathBuf, cipher: &Cipher) -> Self {
+    /// That of a data folder, without what an earlier process didn't finish.
+    pub(crate) fn open(data: &Path, cipher: &Cipher) -> Self {
+        let path = data.join(FOLDER);
         // Most have none.
         let _ = std::fs::remove_dir_all(path.join(INCOMING));
         // Earlier releases made the folder readable by everybody.
@@ -372,7 +357,7 @@ mod tests {
     #[test]
     fn a_changed_or_truncated_file_is_set_aside_until_a_good_copy_arrives() {
         let data = tempfile::tempdir().unwrap();
-        let folder = Arc::new(Folder::encrypted(data.path(), &cipher()));
+        let folder = Arc::new(Folder::open(data.path(), &cipher()));
         for damaged in ["{\"serial\": 9}", "{\"serial\"", ""] {
             let (digest, file) = stored(&folder, b"{\"serial\": 7}");
             assert!(folder.is_intact(&digest).unwrap());
@@ -392,9 +377,9 @@ mod tests {
         let data = tempfile::tempdir().unwrap();
         let part = BLOB_PART_BYTES as u64;
         let bytes: Vec<u8> = (0..5 * part + 9).map(|at| (at % 251) as u8).collect();
-        let uploaded = Arc::new(Folder::encrypted(data.path(), &cipher()));
+        let uploaded = Arc::new(Folder::open(data.path(), &cipher()));
         // The checksums come from the upload or, after a restart, from the first verification.
-        for folder in [Arc::clone(&uploaded), Arc::new(Folder::encrypted(data.path(), &cipher()))] {
+        for folder in [Arc::clone(&uploaded), Arc::new(Folder::open(data.path(), &cipher()))] {
             let (digest, file) = stored(&uploaded, &bytes);
             assert!(folder.is_intact(&digest).unwrap());
             let read =
@@ -412,8 +397,7 @@ mod tests {
     #[test]
     fn files_are_encrypted_and_those_in_plain_text_stay_readable_whatever_they_begin_with() {
         let data = tempfile::tempdir().unwrap();
-        let [plain, sealed] =
-            [Cipher::default(), cipher()].map(|cipher| Arc::new(Folder::encrypted(data.path(), &cipher)));
+        let [plain, sealed] = [Cipher::default(), cipher()].map(|cipher| Arc::new(Folder::open(data.path(), &cipher)));
         let read = |digest: &str| sealed.read(digest, 0..u64::MAX).unwrap().next().unwrap().unwrap();
         let (digest, file) = stored(&sealed, b"s3cret");
         let encrypted = std::fs::read(&file).unwrap();
@@ -430,7 +414,7 @@ mod tests {
     #[test]
     fn garbage_stays_for_a_grace_period_from_its_last_reference() {
         let data = tempfile::tempdir().unwrap();
-        let (folder, grace) = (Arc::new(Folder::encrypted(data.path(), &cipher())), Duration::from_secs(600));
+        let (folder, grace) = (Arc::new(Folder::open(data.path(), &cipher())), Duration::from_secs(600));
         for is_renewed in [true, false] {
             let (digest, file) = stored(&folder, b"state");
             File::open(&file).unwrap().set_modified(SystemTime::now() - 6 * grace).unwrap();
@@ -445,7 +429,7 @@ mod tests {
     #[test]
     fn damage_that_appears_during_a_read_withholds_the_last_part_and_spares_a_new_copy() {
         let data = tempfile::tempdir().unwrap();
-        let folder = Arc::new(Folder::encrypted(data.path(), &cipher()));
+        let folder = Arc::new(Folder::open(data.path(), &cipher()));
         let bytes = vec![7; BLOB_PART_BYTES + 1];
         let (digest, file) = stored(&folder, &bytes);
         let mut reader = folder.read(&digest, 0..u64::MAX).unwrap();

@@ -21,6 +21,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, Weak};
 
 use bytes::Bytes;
+use drydock_consensus::Cipher;
 use drydock_controller_hooks::host::blobs::{BlobError, Kept};
 use drydock_kit::blobs::Blob;
 use folder::{Folder, Incoming};
@@ -52,9 +53,9 @@ async fn blocking<T: Send + 'static>(
 }
 
 impl Blobs {
-    pub(crate) fn open(data: &Path) -> Self {
+    pub(crate) fn open(data: &Path, cipher: &Cipher) -> Self {
         let (fetching, missing, is_in_use, garbage) = Default::default();
-        Self { folder: Arc::new(Folder::open(data)), fetching, missing, is_in_use, garbage }
+        Self { folder: Arc::new(Folder::open(data, cipher)), fetching, missing, is_in_use, garbage }
     }
 
     /// Begins a new one.

@@ -36,7 +36,8 @@ struct Cluster {
 impl Cluster {
     fn new(bug: Option<Bug>) -> Self {
         let root = tempfile::tempdir().unwrap();
-        let folders = (0..3).map(|at| Arc::new(Folder::open(&root.path().join(at.to_string())))).collect();
+        let folders =
+            (0..3).map(|at| Arc::new(Folder::open(&root.path().join(at.to_string()), &Default::default()))).collect();
         let mut cluster = Self { root, folders, digest: String::new(), backup: None, bug };
         cluster.digest = (0..3).map(|at| cluster.store(at, CONTENT)).collect::<Vec<_>>().remove(0);
         cluster

@@ -40,11 +40,11 @@ fn unreached(peer: RaftId) -> Status {
 
 impl Core {
     fn receiving_key(&self) -> Result<&[u8], Status> {
-        if let Some(key) = self.disk.keys.receiving_key.get() {
+        if let Some(key) = self.keys.receiving_key.get() {
             return Ok(key);
         }
         let key = drydock_crypto::generate(CURVE).map_err(internal)?;
-        Ok(self.disk.keys.receiving_key.get_or_init(|| key))
+        Ok(self.keys.receiving_key.get_or_init(|| key))
     }
 
     pub(crate) fn public_key(&self) -> Result<GetPublicKeyResponse, Status> {

@@ -71,7 +71,7 @@ impl Keeper {
 impl Core {
     /// Makes the cluster's key, as its leader, unless this controller has one.
     pub(crate) fn make_key(&self) -> Result<(), KeyError> {
-        let mut folder = self.disk.keys.folder();
+        let mut folder = self.keys.folder();
         if self.vault.is_empty() {
             let file = self.vault.file();
             make_secrets_key(file).map_err(KeyError::Write)?;
@@ -85,7 +85,7 @@ impl Core {
 
     /// Puts the contents of another controller's key file above this controller's keys.
     fn add_keys(&self, keys: &str) -> Result<(), KeyError> {
-        let mut folder = self.disk.keys.folder();
+        let mut folder = self.keys.folder();
         if self.vault.add(keys)? {
             self.take_key_file(&mut folder)?;
             tracing::info!(file = %self.vault.file().display(), "received the cluster's key for secrets");
@@ -95,14 +95,14 @@ impl Core {
 
     fn take_key_file(&self, folder: &mut FolderKeys) -> Result<(), KeyError> {
         self.vault.reload()?;
-        self.disk.keys.arrived.notify_one();
+        self.keys.arrived.notify_one();
         folder.learn(&self.vault);
-        if self.disk.keys.is_new { folder.seal_with_first(&self.vault) } else { Ok(()) }
+        if self.keys.is_new { folder.seal_with_first(&self.vault) } else { Ok(()) }
     }
 
     /// Lets the disk follow the key file. A key that `is_shared` encrypts from now on, unless an earlier release may still return.
     pub(crate) fn update_disk_key(&self, is_shared: bool) -> Result<(), KeyError> {
-        let mut folder = self.disk.keys.folder();
+        let mut folder = self.keys.folder();
         folder.learn(&self.vault);
         let is_due = folder.is_sealed() || self.view.now().state.schema() >= drydock_state::command::SCHEMA_SEALED;
         if is_shared && is_due { folder.seal_with_first(&self.vault) } else { Ok(()) }

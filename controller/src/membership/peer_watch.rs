@@ -42,7 +42,7 @@ pub(crate) async fn watch(core: &Core) -> Infallible {
         tokio::select! {
             () = drydock_controller_hooks::host::rounds::pause(if is_calm { ONE_MACHINE_PEERS_LOOK } else { PEERS_LOOK }) => {}
             _ = leaderships.changed() => {}
-            () = core.disk.keys.arrived.notified() => {}
+            () = core.keys.arrived.notified() => {}
             // The disk is encrypted from then on.
             () = applied.wait_for(|_| is_upgraded()).map(drop), if !was_upgraded => {}
         }

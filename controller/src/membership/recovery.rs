@@ -268,7 +268,7 @@ impl Backup {
         let mut keys = FolderKeys::read(folder)?;
         keys.seal_with_first(vault)?;
         let cipher = keys.cipher();
-        let file = Arc::new(BodyFile::within(folder));
+        let file = Arc::new(BodyFile::within(folder).with_cipher(cipher));
         let mut state = self.read_state(|chunks| State::import_into(file.clone(), &drydock_services::ALL, chunks))?;
         file.fault().map_or(Ok(()), |fault| Err(Fatal::from(fault)))?;
         let index = skip_lost_numbers(&mut state, self.header.index)?;
@@ -332,7 +332,7 @@ fn skip_lost_numbers(state: &mut State, last_index: u64) -> Result<u64, Recovery
 }
 
 fn missing_blobs(state: &State, folder: &Path) -> usize {
-    drydock_kit::blobs::digests(state).difference(&Folder::open(folder).digests()).count()
+    drydock_kit::blobs::digests(state).difference(&Folder::open(folder, &Cipher::default()).digests()).count()
 }
 
 fn in_use(folder: &Path, error: Fatal) -> RecoveryError {
@@ -362,7 +362,7 @@ struct Replay(State, Arc<BodyFile>);
 
 impl Replay {
     fn read(folder: &Path, cipher: &Cipher) -> Result<Option<offline::Remains<Self>>, Fatal> {
-        let file = Arc::new(BodyFile::within(folder));
+        let file = Arc::new(BodyFile::within(folder).with_cipher(cipher));
         let read =
             catch_unwind(AssertUnwindSafe(|| offline::read(folder, cipher, Self(empty_state(), Arc::clone(&file)))));
         // An entry that needs a lost body unwinds.

@@ -4,10 +4,7 @@ use std::convert::Infallible;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use drydock_controller_hooks::host::opaque::Opaque;
-
 use super::disk_probe::DiskProbe;
-use crate::keys::Keeper;
 use crate::limits::{ROOM_BYTES_MIN, ROOM_LOOK};
 
 /// What is wrong with a controller whose disk is full, in words.
@@ -19,17 +16,11 @@ pub(crate) struct Disk {
     folder: PathBuf,
     free_bytes: AtomicU64,
     pub(crate) probe: DiskProbe,
-    pub(crate) keys: Opaque<Keeper>,
 }
 
 impl Disk {
-    pub(crate) fn of(folder: &Path, keys: Keeper) -> Self {
-        Self {
-            folder: folder.to_owned(),
-            free_bytes: AtomicU64::new(u64::MAX),
-            probe: DiskProbe::within(folder),
-            keys: Opaque::new(keys),
-        }
+    pub(crate) fn of(folder: &Path) -> Self {
+        Self { folder: folder.to_owned(), free_bytes: AtomicU64::new(u64::MAX), probe: DiskProbe::within(folder) }
     }
 
     /// The free space at the last look.

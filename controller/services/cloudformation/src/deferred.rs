@@ -7,6 +7,7 @@ use drydock_kit::Origin::{self, Aws, Gap};
 use drydock_kit::resources::text;
 use drydock_kit::table::Members;
 use drydock_kit::{AwsError, Query};
+use drydock_state::row::Sealed;
 use serde_json::Value;
 
 use crate::keys::{Keys, is_bootstrap_version};
@@ -33,6 +34,11 @@ pub(crate) fn seal(keys: &Keys<'_>, value: &str) -> Result<String, AwsError> {
 
 pub(crate) fn is_sealed(text: &str) -> bool {
     text.contains(SEALED)
+}
+
+/// The sealed values in a text.
+pub(crate) fn sealed_in(text: &str) -> Vec<Sealed> {
+    text.split(SEALED).skip(1).filter_map(|rest| decode(rest.split_once("}}")?.0).ok()).map(Sealed::new).collect()
 }
 
 /// Replaces each reference that starts with `start`. The function gets the text between that start and the closing braces.

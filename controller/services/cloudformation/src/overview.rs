@@ -1,12 +1,13 @@
 //! Describes stacks for the dashboard.
 
-use drydock_kit::{Apply, Integration, Query};
+use drydock_kit::{Apply, Integration, Query, State};
 use drydock_model::lambda::EventAttempt;
 use drydock_state::query::component::{Category, Component, Condition};
+use drydock_state::row::Sealed;
 
-use crate::deferred::mask;
+use crate::deferred::{mask, sealed_in};
 use crate::json;
-use crate::proto::state::Stack;
+use crate::proto::state::{Stack, StackPlan};
 use crate::store::{DELETED, IMPORT_UNDONE, IMPORTED, REVIEW};
 
 /// Outputs that a stack's card lists.
@@ -17,6 +18,12 @@ pub(crate) struct Stacks;
 impl Integration for Stacks {
     fn event_attempted(&self, apply: &mut Apply<'_>, attempt: EventAttempt<'_>) {
         crate::types::custom::note_attempt(apply, attempt);
+    }
+
+    /// The values of NoEcho parameters.
+    fn sealed(&self, state: &State) -> Vec<Sealed> {
+        let plans = state.scopes().flat_map(|scope| state.documents::<StackPlan>(scope, ""));
+        plans.flat_map(|plan| sealed_in(&plan.summary)).collect()
     }
 
     fn components(&self, query: &Query<'_>, category: Category) -> Vec<Component> {

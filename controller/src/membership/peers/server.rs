@@ -86,7 +86,7 @@ impl PeerService {
     async fn fetch_keys_first(&self, peer: RaftId, feature_level: u32) -> Result<(), Status> {
         let core = self.core()?;
         let may_lack_key = core.vault.is_empty() || core.view.now().state.epoch() == 0;
-        if core.disk.keys.is_given || !may_lack_key || feature_level < SCHEMA_SEALED {
+        if core.keys.is_given || !may_lack_key || feature_level < SCHEMA_SEALED {
             return Ok(());
         }
         match Box::pin(core.fetch_keys(peer)).await {
