@@ -49,7 +49,7 @@ pub(crate) fn caller(core: &Core, scope: Scope, task_arn: &str) -> Option<Caller
 
 /// The caller on a connection that an agent relays for a task. `claim` is what the request's unverified key says.
 ///
-/// A task with a role may have assumed another role, or have an IAM user's key, and then has those policies. It keeps its id as the name
+/// A task with a role may have assumed another role, or have an IAM user's key, and then has those policies. Its id stays in the name
 /// of its session. Only STS, which grants nothing, sees the claim itself.
 pub(crate) fn relayed_caller(core: &Core, task_arn: &str, claim: Caller, service: &str) -> Caller {
     let state = &core.view.now().state;
@@ -63,8 +63,8 @@ pub(crate) fn relayed_caller(core: &Core, task_arn: &str, claim: Caller, service
     if !matches!(claim.rights, Rights::Claimed(_)) || denials::task_role(state, row).is_empty() {
         return task;
     }
-    let role = claim.principal.rsplit_once('/').map(|(role, _)| role).filter(|role| role.contains(":assumed-role/"));
-    let principal = role.map_or(task.principal, |role| format!("{role}/{:032x}", row.key.id));
+    let is_session = claim.principal.contains(":assumed-role/");
+    let principal = if is_session { format!("{}@{:032x}", claim.principal, row.key.id) } else { task.principal };
     Caller { principal, ..claim }
 }
 

@@ -46,9 +46,10 @@ pub enum Rights {
     Nothing(&'static str),
 }
 
-/// As on AWS, the sessions of a task are named after its id. The log keeps only the name of whoever has set up automation.
+/// As on AWS, a task's own session is named after its id. The sessions that derive from it end in `@` and that id, because the log keeps
+/// only the name of whoever has set up automation.
 fn task_in_session(principal: &str) -> Option<&str> {
-    let (_, session) = principal.split_once(":assumed-role/")?.1.rsplit_once('/')?;
+    let (_, session) = principal.split_once(":assumed-role/")?.1.rsplit_once(['/', '@'])?;
     (session.len() == 32 && session.bytes().all(|digit| digit.is_ascii_hexdigit())).then_some(session)
 }
 
@@ -89,8 +90,8 @@ impl Caller {
         let mut caller = if !actor.role.is_empty() {
             // The task's id is handed on, so that whatever this automation sets up is known to come from a task too.
             let own_name = actor.source.rsplit([':', '/']).next().unwrap_or_default();
-            let session = task_in_session(&actor.creator).unwrap_or(own_name);
-            Self::of_role(scope, short_name(&actor.role), session)
+            let task = task_in_session(&actor.creator).map_or_default(|id| format!("@{id}"));
+            Self::of_role(scope, short_name(&actor.role), &[own_name, &task].concat())
         } else if actor.creator.is_empty() {
             Self::root(scope)
         } else {
