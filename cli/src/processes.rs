@@ -75,6 +75,9 @@ pub struct ControllerFlags {
     /// For test suites: lets anybody who reaches the AWS port delete everything with POST /_drydock/reset.
     #[arg(long)]
     aws_reset: bool,
+    /// Lets other machines send credentials to a closed cluster's AWS port without TLS, as a proxy does that ends TLS itself.
+    #[arg(long)]
+    aws_allow_http: bool,
     #[command(flatten)]
     aws: AwsFlags,
     /// The address for connections from other controllers [default: 127.0.0.1:7701].
@@ -434,11 +437,15 @@ fn controller_config(mut flags: ControllerFlags) -> Result<ControllerConfig, Fai
         (Some(listen), None) => Some(AwsPort::at(listen)),
         (None, port) => port,
     };
-    if config.aws.is_none() && (flags.aws_reset || flags.aws.are_given()) {
+    if config.aws.is_none() && (flags.aws_reset || flags.aws_allow_http || flags.aws.are_given()) {
         let text = "the AWS endpoint has no listen address: add --aws-listen, or `aws` in the file";
         return Err(Failure::Usage(text.to_owned()));
     }
-    config.aws = config.aws.map(|port| AwsPort { reset: port.reset || flags.aws_reset, ..flags.aws.over(port) });
+    config.aws = config.aws.map(|port| AwsPort {
+        reset: port.reset || flags.aws_reset,
+        allow_http: port.allow_http || flags.aws_allow_http,
+        ..flags.aws.over(port)
+    });
     config.peer.listen = flags.peer_listen.unwrap_or(config.peer.listen);
     config.peer.advertise = flags.peer_advertise.or(config.peer.advertise);
     config.public_names.extend(flags.public_name);

@@ -59,6 +59,8 @@ pub(crate) struct Core {
     pub(crate) scope: Scope,
     /// URL of its AWS port, where it has one.
     pub(crate) aws_url: Option<String>,
+    /// See [`Self::https_only`].
+    pub(crate) https_only: Option<crate::ports::aws::plain_http::HttpsOnly>,
     /// Present if gRPC and applications share that port.
     pub(crate) shared_port: Option<crate::ports::aws::shared::SharedPort>,
     /// That port hands other services on to another cloud: then tasks are told where it is.

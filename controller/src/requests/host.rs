@@ -68,7 +68,7 @@ impl Host for Core {
     }
 
     fn aws_url(&self) -> Option<&str> {
-        self.aws_url.as_deref()
+        self.https_only().map(|port| port.url.as_str()).or(self.aws_url.as_deref())
     }
 
     fn seed(&self) -> u128 {

@@ -41,6 +41,7 @@ use crate::membership::peers::server::PeerService;
 use crate::membership::peers::{Credentials, Dismissed, Links, from_hex, hex};
 use crate::membership::{changes, foreign, founding, recovery};
 use crate::metrics::Metrics;
+use crate::ports::aws::plain_http::HttpsOnly;
 use crate::ports::aws::session::tickets::Tickets;
 use crate::ports::aws::shared::SharedPort;
 use crate::ports::server::{serve_clients, serve_peers};
@@ -320,6 +321,7 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
         finishes_upgrade: Opaque::new(Default::default()),
         fingerprint: credentials.fingerprint,
         scope: Scope { region: config.region.clone(), account: config.account_id.clone() },
+        https_only: config.aws.as_ref().and_then(|port| HttpsOnly::of(port, addresses.aws.as_ref()?)),
         aws_url: addresses.aws,
         shared_port: config.aws.as_ref().and_then(|port| SharedPort::new(port, &addresses.api)),
         hands_on: config.aws.as_ref().is_some_and(|port| port.other_clouds().next().is_some()),

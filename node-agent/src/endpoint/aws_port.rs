@@ -20,6 +20,9 @@ use super::namespace::{ADDRESS, AWS_PORT, METADATA_PORT};
 use crate::functions::Environments;
 use crate::kernel;
 
+/// The port for tasks in the host's network if the controller isn't on loopback. ECS reserves it for its agent, whereas a controller on
+/// this machine may have the AWS port's own number at all addresses.
+const RELAY_PORT: u16 = 51_679;
 /// Wait for a connection to the controller; then the task's is closed.
 const CONNECT_MAX: Duration = Duration::from_secs(5);
 
@@ -71,6 +74,10 @@ impl AwsPort {
             NetworkMode::Host => Some(match authority(&url).and_then(|text| text.parse::<SocketAddr>().ok()) {
                 Some(port) if port.ip().is_loopback() => {
                     format!("http://{}:{}", host_tasks::address_of(task.task_arn()), port.port())
+                }
+                // The agent adds TLS, which the task's SDK couldn't verify.
+                _ if PROCESS.name().is_some() => {
+                    format!("http://{}:{RELAY_PORT}", host_tasks::address_of(task.task_arn()))
                 }
                 // The whole network reaches such a port, so the agent's word would add nothing.
                 _ => url,

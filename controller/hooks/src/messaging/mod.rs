@@ -4,12 +4,15 @@
 mod links;
 mod polls;
 
+use std::net::Ipv4Addr;
+
 use drydock_kit::Origin::Gap;
 use drydock_kit::proto::recorded::{self, WriteResourceRequest};
 use drydock_kit::table::Members;
 use drydock_messaging::{DENIED_ENDPOINTS, ORIGIN};
 use drydock_model::arn::Scope;
 use drydock_model::error::{AwsError, ExceptionName};
+use drydock_model::published::{TASK_ENDPOINT, split_authority};
 use drydock_requests::{Request, Response};
 use drydock_services::ALL;
 use drydock_state::State;
@@ -42,6 +45,17 @@ impl Default for Messaging {
 
 fn of_messaging(request: &Request) -> Option<&WriteResourceRequest> {
     request.message::<WriteResourceRequest>().filter(|write| matches!(&*write.service, "sqs" | "sns"))
+}
+
+/// The start of the URLs of queues and subscriptions. Older SDKs send their signed requests to a queue's URL, so it has TLS wherever the
+/// port needs that. A task's agent adds TLS itself.
+fn origin(address: Option<&str>, own_url: Option<&str>) -> Option<String> {
+    let Some(address) = address else { return own_url.map(str::to_owned) };
+    let is_of_task =
+        split_authority(address).0.parse().is_ok_and(|ip: Ipv4Addr| ip == TASK_ENDPOINT || ip.is_loopback());
+    let scheme =
+        own_url.and_then(|url| url.split_once("://")).filter(|_| !is_of_task).map_or("http", |(scheme, _)| scheme);
+    Some(format!("{scheme}://{address}"))
 }
 
 fn fields(json: &str) -> Result<Members, AwsError> {
@@ -123,9 +137,7 @@ impl Messaging {
             }
             ("sqs", "CreateQueue") | ("sns", "Subscribe") if is_upgraded => {
                 let mut given = fields(&write.request)?;
-                let origin =
-                    address.map(|address| format!("http://{address}")).or_else(|| host.aws_url().map(str::to_owned));
-                given.insert(ORIGIN.to_owned(), Value::from(origin));
+                given.insert(ORIGIN.to_owned(), Value::from(origin(address, host.aws_url())));
                 host.write(Request::by_name(&ALL, &write.service, &write.operation, &given.into())?, caller).await
             }
             (_, name)

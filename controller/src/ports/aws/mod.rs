@@ -22,6 +22,7 @@ mod logins;
 mod other_cloud;
 mod otlp;
 mod passage;
+pub(crate) mod plain_http;
 mod queues;
 mod recorded;
 mod refusal;
@@ -141,7 +142,11 @@ pub(crate) async fn serve(
 }
 
 /// The checks that precede every route. They share one layer, because axum copies and boxes all inner layers for each layer.
-async fn before_routes(State(port): State<Arc<Port>>, mut request: Request, next: Next) -> Response {
+async fn before_routes(State(port): State<Arc<Port>>, request: Request, next: Next) -> Response {
+    let mut request = match plain_http::admit(&port.core, request) {
+        Ok(request) => request,
+        Err(refusal) => return *refusal,
+    };
     if let Some(shared) = &port.core.shared_port
         && let Some(route) = shared::applications::Route::of(&request)
     {
