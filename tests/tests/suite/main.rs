@@ -13,6 +13,7 @@ mod breaker;
 mod browsers;
 mod buckets;
 mod builds;
+mod callers;
 mod catch_up;
 mod cdk;
 mod checksums;
