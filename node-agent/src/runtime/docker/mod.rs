@@ -485,6 +485,8 @@ impl ContainerRuntime for DockerRuntime {
         }
         aws_hold::before_start(self, spec).await?;
         console::hold(self, spec, runtime_id).await?;
+        // Docker follows links at every start, and a task may have put one in the place of an EFS directory since the last.
+        volume::mounts(&self.settings, spec)?;
         let started = ports::start(self, runtime_id).await?;
         self.observe(&started).await
     }
