@@ -104,8 +104,8 @@ pub struct ControllerFlags {
     /// The twelve-digit account id in ARNs, which must be the same on each controller [default: 000000000000].
     #[arg(long, value_name = "DIGITS")]
     account_id: Option<String>,
-    /// A file with the key that encrypts parameters and secrets: 32 random bytes in base64, the same on each controller. Without a key,
-    /// parameters and secrets are refused. --init and join tokens provide a key [default: secrets.key in the data folder].
+    /// A file with the key that encrypts the data folder and backups: 32 random bytes in base64, the same on each controller
+    /// [default: secrets.key in the data folder, which the cluster makes].
     #[arg(long, value_name = "FILE")]
     secrets_key: Option<PathBuf>,
     /// The storage engine for the raft log [default: raft-engine].

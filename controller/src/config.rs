@@ -52,8 +52,8 @@ pub struct Config {
     /// Account that ARNs carry: twelve digits. Replicated: must be the same on every controller.
     #[serde(default = "default_account")]
     pub account_id: String,
-    /// A file with the key that the values of parameters and secrets are encrypted with: the same on every controller.
-    /// Absent: `secrets.key` in the data folder; without that file, they are refused.
+    /// A file with the key that encrypts secrets, the data folder and backups: the same on every controller.
+    /// Absent: `secrets.key` in the data folder, which the cluster makes.
     #[serde(default)]
     pub secrets_key: Option<PathBuf>,
     /// How the controller becomes a member of a closed cluster.

@@ -9,14 +9,13 @@ use std::sync::Arc;
 use drydock_bodies::BodyFile;
 use drydock_consensus::log_store::Vigil;
 use drydock_consensus::{
-    Fatal, Identity, Membership, Node, NodeOptions, OnSync, RaftId, Start, StoreKind, TransferError,
+    Cipher, Fatal, Identity, Membership, Node, NodeOptions, OnSync, RaftId, Start, StoreKind, TransferError,
 };
 use drydock_controller_hooks::Services;
 use drydock_controller_hooks::host::clock::Clock;
 use drydock_controller_hooks::host::leadership::Leaderships;
 use drydock_controller_hooks::host::opaque::Opaque;
 use drydock_controller_hooks::host::settings::ConfigError;
-use drydock_controller_hooks::host::vault::Vault;
 use drydock_controller_hooks::host::view::View;
 use drydock_model::arn::Scope;
 use drydock_proto::control::AddControllerRequest;
@@ -32,6 +31,7 @@ use crate::config::{Config, LogStoreKind};
 use crate::control::edges::Edges;
 use crate::control::execs::Execs;
 use crate::core::Core;
+use crate::keys::Keeper;
 use crate::leader;
 use crate::limits::{DISK_LOOK, JOIN_RETRY, RUNTIME_BLOCKING_THREADS_MAX, RUNTIME_WORKERS, STOP_GRACE};
 use crate::membership::identity::{self, Seeds};
@@ -100,7 +100,7 @@ fn served<'a>(config: Config, listeners: Listeners, mut shutdown: Shutdown<'a>) 
         listeners.settle(&mut config).map_err(|source| RunError::Listen { port: "API", address, source })?;
         loop {
             let starting = async {
-                prepare(&mut config).await?;
+                prepare(&config).await?;
                 start(&config, &listeners).await
             };
             let running = tokio::select! {
@@ -167,7 +167,7 @@ impl Addresses {
 }
 
 /// Prepares the data folder and the credentials.
-async fn prepare(config: &mut Config) -> Result<(), RunError> {
+async fn prepare(config: &Config) -> Result<(), RunError> {
     let unusable = |source| RunError::DataDir { path: config.data_dir.clone(), source };
     std::fs::create_dir_all(&config.data_dir).map_err(unusable)?;
     let is_new = identity::kept(config)?.is_none();
@@ -286,6 +286,7 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
     let (identity, start) = first_or_again(config, &addresses).await?;
     // A closed cluster has by now told a joining controller that it lacks a token, and the log is still untouched.
     config.check_exposure(drydock_tls::PROCESS.is_required())?;
+    let (keys, vault) = Keeper::open(config, start != Start::Restart)?;
     let founds = matches!(start, Start::Bootstrap(_));
     let member = addresses.announcement(identity.raft_id, &config.name);
     let (directory, metrics, store) = (Directory::new(member.clone()), Metrics::new(), store_of(config.log_store));
@@ -297,7 +298,8 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
     let bodies = Arc::new(BodyFile::within(&config.data_dir));
     let machine =
         Machine::new(view.clone(), events.clone(), told, metrics.clone(), Arc::clone(&audit), Arc::clone(&bodies));
-    let options = node_options(config, identity, start, OnSync::new(move |took| raft.synced(took)))?;
+    let options =
+        node_options(config, identity, start, keys.cipher.clone(), OnSync::new(move |took| raft.synced(took)))?;
     let ((tell_fatal, fatal), peers, invocations) = (oneshot::channel(), links.clone(), machine.invocations.clone());
     // Reads the whole state from the disk: not on a worker of the runtime.
     let started = tokio::task::spawn_blocking(move || {
@@ -312,7 +314,6 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
     tracing::info!(name = config.name, id = node.id(), api = addresses.api, peer = addresses.peer, "controller starts");
     links.begin(credentials.clone(), move |peer, is_down| unreachable.unreachable(peer, is_down));
     let seeds = Seeds::new()?;
-    let vault = Vault::of(config.secrets_key.as_deref())?;
     let core = Arc::new_cyclic(|this| Core {
         this: this.clone(),
         me: credentials.id,
@@ -341,9 +342,10 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
         clock: Clock::new(config.clocks.clone()),
         standstill: Default::default(),
         disk: Disk::of(&config.data_dir),
-        blobs: Opaque::new(Blobs::open(&config.data_dir)),
+        blobs: Opaque::new(Blobs::open(&config.data_dir, &keys.cipher)),
         uploads: Opaque::new(Default::default()),
         vault: Opaque::new(vault),
+        keys: Opaque::new(keys),
         access: Opaque::new(Access::new(config)),
         audit,
         metrics: Opaque::new(metrics),
@@ -361,7 +363,13 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
     Ok(Running { core, node, peer_service, founds, announcement: (doors, member), vigil, bodies, fatal })
 }
 
-fn node_options(config: &Config, identity: Identity, start: Start, on_sync: OnSync) -> Result<NodeOptions, RunError> {
+fn node_options(
+    config: &Config,
+    identity: Identity,
+    start: Start,
+    cipher: Cipher,
+    on_sync: OnSync,
+) -> Result<NodeOptions, RunError> {
     Ok(NodeOptions {
         data_dir: config.data_dir.clone(),
         store: store_of(config.log_store),
@@ -371,6 +379,7 @@ fn node_options(config: &Config, identity: Identity, start: Start, on_sync: OnSy
         config: consensus_config(config),
         seed: u64::from_le_bytes(identity::random_id()?.to_le_bytes()),
         on_sync,
+        cipher,
     })
 }
 

@@ -11,6 +11,7 @@ use drydock_client::failure::Failure;
 use drydock_client::output::Table;
 use drydock_client::output::reminder::Reminder;
 use drydock_controller::config::make_secrets_key;
+use drydock_controller::recovery::is_used;
 use drydock_model::cidr::Cidr;
 use drydock_model::placement::{SHARED_HOST_PORTS, SHARED_PORTS};
 use drydock_node_agent::runtime::docker::{context, user};
@@ -216,6 +217,13 @@ impl Children {
     /// The key that all controllers have, made at the first run.
     fn secrets_key(&self) -> Result<PathBuf, Failure> {
         let file = self.folder.join(SECRETS_KEY);
+        if !file.exists() && self.layout.controllers.iter().any(|place| is_used(&self.folder.join(&place.name))) {
+            return Err(Failure::Other(format!(
+                "{} is missing, and the cluster's data can't be read without that key. Put the file back, or delete the data with \
+                 `drydock down --volumes`",
+                file.display()
+            )));
+        }
         make_secrets_key(&file).map_err(Failure::system(format!("can't write {}", file.display())))?;
         Ok(file)
     }
