@@ -88,7 +88,7 @@ impl Drop for Sink {
 /// Writes a backup, and verifies it.
 ///
 /// # Errors
-/// Refused, the connection breaks, or the file can't be written; or the file was written, and lacks blobs that were asked for.
+/// Refused, the connection breaks, or the file can't be written; or the file was written, and lacks items, records, or blobs that were asked for.
 pub async fn backup(context: &Context, path: &Path, include_blobs: bool) -> Result<(), Failure> {
     let call = async |mut control: ControlApi, request| control.backup(request).await;
     let mut parts = context.client.open(Kind::Read, BackupRequest { include_blobs }, call).await?;
@@ -138,12 +138,11 @@ pub async fn backup(context: &Context, path: &Path, include_blobs: bool) -> Resu
         context.screen.answer_line(&header, || format!("{}: {text}", path.display()))?;
     }
     note_omitted_data(context, &header);
-    match missing {
-        0 => Ok(()),
-        _ => {
-            Err(Failure::Partly(format!("the backup lacks {} that no reachable controller has", self::blobs(missing))))
-        }
-    }
+    let mut lacking = part.lost;
+    lacking.extend((missing > 0).then(|| self::blobs(missing)));
+    lacking.is_empty().ok_or_else(|| {
+        Failure::Partly(format!("the backup lacks {} that no reachable controller has", lacking.join(" and ")))
+    })
 }
 
 fn note_omitted_data(context: &Context, header: &BackupHeader) {
@@ -257,7 +256,7 @@ pub fn recover(context: &Context, folder: &Path, key_file: Option<&Path>, force:
     let _reminder = Reminder::start("the controller's folder to be read");
     let failed = |error: RecoveryError| Failure::Other(error.to_string());
     let remains = Remains::read(folder, key_file).map_err(failed)?;
-    let Findings { name, others, index, last_write, secrets_keys, missing_blobs } = remains.findings();
+    let Findings { name, others, index, last_write, secrets_keys, missing_blobs, lost } = remains.findings();
     // One that was restored has its name from its first start on.
     let name = if name.is_empty() { "a controller that has never started".to_owned() } else { name };
     let written = words::instant(i64::try_from(last_write / 1_000).unwrap_or(i64::MAX));
@@ -275,6 +274,13 @@ pub fn recover(context: &Context, folder: &Path, key_file: Option<&Path>, force:
         folder.display()
     ))?;
     note_missing_blobs(context, folder, missing_blobs);
+    if !lost.is_empty() {
+        context.screen.note(&format!(
+            "{} has lost {}. Another controller's folder may be whole.",
+            folder.display(),
+            lost.join(" and ")
+        ));
+    }
     if !force {
         return Err(Failure::Other(format!(
             "nothing is done yet. With --force this becomes a new cluster of one controller. Only do that where most of the \

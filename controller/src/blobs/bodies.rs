@@ -164,6 +164,14 @@ pub(crate) fn exportable(core: &Core, state: &State, runtime: &tokio::runtime::H
     copy
 }
 
+/// Names the lost documents of a state, or the first of them and how many more there are.
+pub(crate) fn describe_losses(state: &State) -> Vec<String> {
+    let lost = state.lost_documents();
+    let more = lost.len().checked_sub(PROBLEMS_OF_A_KIND_MAX).filter(|more| *more > 0);
+    let named = lost.take(PROBLEMS_OF_A_KIND_MAX).map(|key| state.describe_document(key));
+    named.chain(more.map(|more| format!("{more} more items or pages of records"))).collect()
+}
+
 fn rest_after(round: Instant, least: Duration) -> Duration {
     (round.elapsed() * REST_FACTOR).clamp(least, REST_MAX)
 }

@@ -6,7 +6,6 @@
 
 use std::collections::BTreeSet;
 use std::io::Read;
-use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -25,6 +24,7 @@ use drydock_consensus::{
 use drydock_controller_hooks::host::clock::{Clock, Clocks};
 use drydock_controller_hooks::host::vault::{self, Vault, VaultError};
 use drydock_proto::control::BackupHeader;
+use drydock_state::containment::Batch;
 use drydock_state::{ImportError, Millis, ScopeId, State};
 use drydock_tls::{CREDENTIALS_FILE, Credentials};
 use prost::Message as _;
@@ -113,6 +113,8 @@ pub struct Findings {
     pub secrets_keys: Vec<String>,
     /// Blobs to which the state refers, and which the folder lacks.
     pub missing_blobs: usize,
+    /// The items and records that are damaged in the folder, in words.
+    pub lost: Vec<String>,
 }
 
 impl Remains {
@@ -142,6 +144,7 @@ impl Remains {
             last_write: remains.state_machine.0.now(),
             secrets_keys: keys(&remains.state_machine.0),
             missing_blobs: missing_blobs(&remains.state_machine.0, folder),
+            lost: blobs::bodies::describe_losses(&remains.state_machine.0),
         }
     }
 
@@ -357,16 +360,17 @@ fn keys(state: &State) -> Vec<String> {
     state.sealed().filter_map(|sealed| vault::key_of(&sealed)).collect::<BTreeSet<_>>().into_iter().collect()
 }
 
-/// The state alone: nobody reads it while the log is applied.
+/// The state alone: nobody reads it while the log is applied. There is no peer to ask for a damaged body.
 struct Replay(State, Arc<BodyFile>);
 
 impl Replay {
     fn read(folder: &Path, cipher: &Cipher) -> Result<Option<offline::Remains<Self>>, Fatal> {
         let file = Arc::new(BodyFile::within(folder).with_cipher(cipher));
-        let read =
-            catch_unwind(AssertUnwindSafe(|| offline::read(folder, cipher, Self(empty_state(), Arc::clone(&file)))));
-        // An entry that needs a lost body unwinds.
-        file.fault().map_or_else(|| read.unwrap_or_else(|panic| resume_unwind(panic)), |fault| Err(fault.into()))
+        let mut read = offline::read(folder, cipher, Self(empty_state(), Arc::clone(&file)));
+        if let Ok(Some(offline::Remains { state_machine: Self(state, ..), .. })) = &mut read {
+            state.clone().damaged_documents().for_each(|row| state.give_up(row));
+        }
+        file.fault().map_or(read, |fault| Err(fault.into()))
     }
 }
 
@@ -374,8 +378,21 @@ impl StateMachine for Replay {
     type Outcome = ();
 
     fn apply(&mut self, entry: EntryRef<'_>) -> Result<(), Halt> {
-        let applied = self.0.apply_bytes(entry.index, entry.term, entry.payload);
-        applied.map(drop).map_err(|halt| Halt { index: entry.index, reason: halt.to_string() })
+        let state = &mut self.0;
+        loop {
+            if state.is_replaying_after_loss() {
+                state.forget_digests();
+            }
+            match Batch::after(state).apply(state, entry.index, entry.term, entry.payload) {
+                Err(drydock_state::Halt::Damaged { key, .. }) if let Some(row) = state.document_row(&key).cloned() => {
+                    state.give_up(&row);
+                    state.set_replaying_after_loss(true);
+                }
+                applied => {
+                    return applied.map(drop).map_err(|halt| Halt { index: entry.index, reason: halt.to_string() });
+                }
+            }
+        }
     }
 
     fn publish(&mut self, _index: u64, _term: u64) {}

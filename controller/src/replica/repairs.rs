@@ -1,7 +1,6 @@
 //! What the consensus thread and the controller's tasks share about [damaged](drydock_state::damage) bodies. Only that thread changes
 //! the state, so a task that has found a remedy leaves it here.
 
-use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -67,11 +66,11 @@ pub(crate) struct Repairs {
 }
 
 impl Repairs {
-    pub(crate) fn new(data: &Path, name: &str, identity: &Identity, directory: Directory) -> Arc<Self> {
+    pub(crate) fn new(file: BodyFile, name: &str, identity: &Identity, directory: Directory) -> Arc<Self> {
         let damage_found = Arc::new(Notify::new());
         let found = Arc::clone(&damage_found);
         Arc::new(Self {
-            file: Arc::new(BodyFile::within(data).on_damage(move || found.notify_one())),
+            file: Arc::new(file.on_damage(move || found.notify_one())),
             damage_found,
             attempts: watch::Sender::new(()),
             stop: CancellationToken::new(),

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use drydock_access::masks;
 use drydock_controller_hooks::host::answers::Answer;
 use drydock_controller_hooks::host::caller::{Caller, Rights};
+use drydock_controller_hooks::host::damage::with_repairs;
 use drydock_controller_hooks::host::errors::ApiError;
 use drydock_controller_hooks::host::view::Version;
 use drydock_controller_hooks::{like_aws, restrictions};
@@ -13,6 +14,7 @@ use drydock_kit::proto::recorded;
 use drydock_model::error::AwsError;
 use drydock_proto::elasticloadbalancingv2::DescribeRulesOutput;
 use drydock_requests::{Request, Response, references, ssm};
+use drydock_state::damage::reading;
 
 use crate::core::Core;
 use crate::limits::{CATCH_UP_WAIT_MAX, MIN_INDEX_WAIT_MAX};
@@ -31,13 +33,13 @@ impl Core {
         freshness: Freshness,
     ) -> Result<Answer, ApiError> {
         let label = request.label();
-        let reading = std::pin::pin!(async {
+        let serving = std::pin::pin!(async {
             let records = restrictions::judge(self, &caller.scope, &request)?;
             let answer = self.serve_read(request, caller, freshness).await?;
             restrictions::record_in_background(self, &caller.scope, records);
             Ok::<_, ApiError>(answer)
         });
-        self.metrics.incidents.contain(&label, reading).await
+        self.metrics.incidents.contain(&label, serving).await
     }
 
     async fn serve_read(
@@ -51,7 +53,9 @@ impl Core {
             return Ok(Answer { response, index: self.view.index() });
         }
         let version = self.version(freshness).await?;
-        let answer = self.read_in(&version, &request, caller);
+        let Ok(answer) = reading(|| self.read_in(&version, &request, caller)) else {
+            return Box::pin(with_repairs(self, || async { self.read_in(&self.view.now(), &request, caller) })).await;
+        };
         if freshness == Freshness::default()
             && misses(&answer)
             && let Ok(newest) = self.read_strong().await

@@ -22,7 +22,7 @@ use drydock_proto::control::AddControllerRequest;
 use tokio::net::TcpListener;
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
-use tokio_util::sync::CancellationToken;
+use tokio_util::sync::{CancellationToken, DropGuard};
 
 use crate::access::audit::Audit;
 use crate::access::{Access, own_certificate};
@@ -48,6 +48,7 @@ use crate::ports::server::{serve_clients, serve_peers};
 use crate::replica::disk::Disk;
 use crate::replica::events::EventRing;
 use crate::replica::machine::{DirtyFeed, Machine, empty_state};
+use crate::replica::repairs::Repairs;
 use crate::requests::forward::Forwarded;
 use crate::requests::propose::Admission;
 use crate::run::error::RunError;
@@ -253,7 +254,8 @@ struct Running {
     /// Whom it may ask to be let in, and as what.
     announcement: (Vec<String>, AddControllerRequest),
     vigil: Vigil,
-    bodies: Arc<BodyFile>,
+    /// The consensus thread can't end while it waits for a peer's copy of a body.
+    repairs_end: DropGuard,
     fatal: oneshot::Receiver<Fatal>,
 }
 
@@ -295,9 +297,14 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
     let (leaderships, dirty, audit) = (Leaderships::new(), DirtyFeed::default(), Audit::start(&config.data_dir));
     links.let_speak(!founds);
     let (told, raft) = ((leaderships.clone(), directory.clone(), dirty.clone()), metrics.raft.clone());
-    let bodies = Arc::new(BodyFile::within(&config.data_dir));
+    let repairs = Repairs::new(
+        BodyFile::within(&config.data_dir).with_cipher(&keys.cipher),
+        &config.name,
+        &identity,
+        directory.clone(),
+    );
     let machine =
-        Machine::new(view.clone(), events.clone(), told, metrics.clone(), Arc::clone(&audit), Arc::clone(&bodies));
+        Machine::new(view.clone(), events.clone(), told, metrics.clone(), Arc::clone(&audit), Arc::clone(&repairs));
     let options =
         node_options(config, identity, start, keys.cipher.clone(), OnSync::new(move |took| raft.synced(took)))?;
     let ((tell_fatal, fatal), peers, invocations) = (oneshot::channel(), links.clone(), machine.invocations.clone());
@@ -306,7 +313,8 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
         Node::start(options, machine, peers, move |fatal| drop(tell_fatal.send(fatal)))
     });
     let started = started.await.map_err(|error| RunError::Panicked(error.to_string()))?;
-    let (node, handle) = bodies.fault().map_or(started, |fault| Err(fault.into()))?;
+    let (node, handle) = repairs.file.fault().map_or(started, |fault| Err(fault.into()))?;
+    let repairs_end = repairs.stop.clone().drop_guard();
     let (vigil, forwarded) = (Vigil::begin(&config.data_dir, store)?, Forwarded::default());
     // Before anything is sent: two controllers under one id would vote twice.
     check_name(&directory, node.id(), config)?;
@@ -342,6 +350,7 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
         clock: Clock::new(config.clocks.clone()),
         standstill: Default::default(),
         disk: Disk::of(&config.data_dir),
+        repairs: Opaque::new(repairs),
         blobs: Opaque::new(Blobs::open(&config.data_dir, &keys.cipher)),
         uploads: Opaque::new(Default::default()),
         vault: Opaque::new(vault),
@@ -360,7 +369,7 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
     forwarded.begin(Arc::clone(&core));
     let doors = joining::doors(config, !directory.now().by_id.is_empty());
     let peer_service = PeerService { links, directory, handle, forwarded, stop: CancellationToken::new() };
-    Ok(Running { core, node, peer_service, founds, announcement: (doors, member), vigil, bodies, fatal })
+    Ok(Running { core, node, peer_service, founds, announcement: (doors, member), vigil, repairs_end, fatal })
 }
 
 fn node_options(
@@ -391,7 +400,7 @@ impl Running {
         mut shutdown: Shutdown<'_>,
         config: &Config,
     ) -> Result<End, RunError> {
-        let Self { core, node, peer_service, founds, announcement, vigil, bodies, mut fatal } = self;
+        let Self { core, node, peer_service, founds, announcement, vigil, repairs_end, mut fatal } = self;
         let (named, path) = (foreign::Named::of(config), &config.data_dir);
         let (stop_leading, stop_api, stop_peers) =
             (CancellationToken::new(), CancellationToken::new(), peer_service.stop.clone());
@@ -420,14 +429,16 @@ impl Running {
                 theirs: hex(stranger.fingerprint),
             }),
             address = foreign::twin(&core, &named) => Err(RunError::Twin { path: path.clone(), address }),
-            lost = disk_lost(vigil, &bodies) => Err(lost),
+            lost = disk_lost(vigil, &core.repairs.file) => Err(lost),
             never = founding::begin(&core, config), if founds => match never {},
             never = Box::pin(own_certificate::keep(&core, config)) => match never {},
             never = core.watch() => match never {},
             never = Box::pin(upkeep::run(&core)) => match never {},
+            never = Box::pin(crate::blobs::bodies::run(&core, path)) => match never {},
         };
-        // A lost body also ends the thread that has needed it, with a less precise reason.
-        let end = bodies.fault().map_or(end, |fault| Err(Fatal::from(fault).into()));
+        drop(repairs_end);
+        // A failed file also ends the thread that has needed it, with a less precise reason.
+        let end = core.repairs.file.fault().map_or(end, |fault| Err(Fatal::from(fault).into()));
         announcing.abort();
         if !matches!(end, Ok(End::LeftOut(_))) {
             reserved.release();

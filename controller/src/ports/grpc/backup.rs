@@ -42,9 +42,15 @@ pub(crate) async fn backup(
     // A thread of the blocking pool: it waits for the walk, and for the client.
     tokio::task::spawn_blocking(move || {
         let _held = (permit, hold);
+        let version = Version::new(blobs::bodies::exportable(&core, &version.state, &client.runtime), version.index);
+        let lost = blobs::bodies::describe_losses(&version.state);
         let last = write(&core, &version, include_blobs, key, &client);
-        let _ =
-            client.send(last.map(|missing_blobs| BackupPart { last: true, missing_blobs, ..BackupPart::default() }));
+        let _ = client.send(last.map(|missing_blobs| BackupPart {
+            last: true,
+            missing_blobs,
+            lost,
+            ..BackupPart::default()
+        }));
     });
     Ok(ReceiverStream::new(receiver).boxed())
 }

@@ -150,7 +150,12 @@ async fn check_refusal(member: &mut Member, file: &Path) -> Result<()> {
     let error = said.rsplit_once("error: ").map_or("", |(_, error)| error).to_lowercase();
     let name = file.file_name().context("a name")?.to_string_lossy();
     let is_named = error.contains(&*name) || (file.starts_with("raft-engine") && error.contains("the log"));
-    ensure!(status.code().is_some_and(|code| code != 0) && is_named && error.contains("restore"), "{status}: {said}");
+    ensure!(
+        status.code().is_some_and(|code| code != 0)
+            && is_named
+            && (error.contains("restore") || error.contains("copy it back")),
+        "{status}: {said}"
+    );
     Ok(())
 }
 
