@@ -133,6 +133,14 @@ impl BodyFile {
         lock(&self.damaged).clone()
     }
 
+    /// Empties SQLite's cache, so that the next reads see the file.
+    pub fn forget_cached_pages(&self) {
+        let mut access = lock(&self.access);
+        if access.connection.is_some() {
+            self.with_connection(&mut access, |connection| connection.execute_batch("PRAGMA shrink_memory"));
+        }
+    }
+
     /// A body that was released but isn't deleted yet.
     pub fn read_released(&self, size: u32, checksum: u32) -> Option<Vec<u8>> {
         let garbage = lock(&self.garbage);

@@ -16,7 +16,8 @@
 //! Architecture invariants (each held by a test):
 //! - Nothing is acknowledged, to a peer or to a proposer, before the log that holds it is synced.
 //! - A write or sync that failed is never retried: the replica is poisoned and the process must end.
-//! - An entry is never skipped: what cannot be applied halts the replica ([`Halt`]).
+//! - An entry is never skipped: what cannot be applied halts the replica ([`Halt`]), or makes it
+//!   [wait for a snapshot](StateMachine::needs_snapshot).
 //! - Only a leader appends proposals; raft's silent forwarding is never used.
 
 pub mod cipher;

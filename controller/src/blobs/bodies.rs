@@ -181,6 +181,8 @@ async fn scrub_bodies(core: &Core) -> Infallible {
     await_leader(core).await;
     loop {
         let round = Instant::now();
+        let file = Arc::clone(&core.repairs.file);
+        blocking(move || file.forget_cached_pages()).await;
         let mut last = None;
         while !core.repairs.needs_snapshot() {
             let version = core.view.now();

@@ -110,7 +110,8 @@ impl SnapshotFolder {
             hasher: crc32fast::Hasher::new(),
             written: 0,
         };
-        self.fill(&mut out, &meta, source)?;
+        // A file that can't be removed now goes at the next start.
+        self.fill(&mut out, &meta, source).inspect_err(|_| drop(fs::remove_file(&temporary)))?;
         out.file.flush().map_err(SnapshotError::io("writing", &temporary))?;
         out.file.get_ref().file().sync_all().map_err(SnapshotError::io("syncing", &temporary))?;
         meta.size = out.written;

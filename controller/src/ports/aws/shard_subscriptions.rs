@@ -7,12 +7,14 @@ use axum::body::Body;
 use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse as _, Response};
 use drydock_controller_hooks::host::caller::Caller;
+use drydock_controller_hooks::host::damage::unrepaired;
 use drydock_kit::Origin;
 use drydock_kit::proto::recorded::ReadResourceRequest;
 use drydock_kit::table::read_by_name;
 use drydock_kit::{AwsError, Query, Scope, refused};
 use drydock_protocols::{Model, Protocol};
 use drydock_requests::Request;
+use drydock_state::damage::reading;
 use serde_json::{Value, json};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, timeout_at};
@@ -85,7 +87,8 @@ impl Subscription {
     fn read(&mut self) -> Result<Value, AwsError> {
         let version = self.core.view.now();
         let query = Query::at(&version.state, &self.scope, self.core.clock.now_ms());
-        let mut response = Value::Object(read_by_name(&query, OPERATION.0, OPERATION.1, &self.request.to_string())?);
+        let response = reading(|| read_by_name(&query, OPERATION.0, OPERATION.1, &self.request.to_string()));
+        let mut response = Value::Object(response.map_err(|_| fault(&unrepaired()))??);
         let event = response["EventStream"][EVENT].take();
         self.request["StartingPosition"] =
             json!({ "Type": "AT_SEQUENCE_NUMBER", "SequenceNumber": event["ContinuationSequenceNumber"] });
