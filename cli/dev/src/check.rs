@@ -2,6 +2,7 @@
 
 mod change;
 
+use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -99,11 +100,15 @@ impl<'a> Examination<'a> {
     /// # Errors
     /// Those of the work, or the sandbox can't be entered.
     pub fn confined<T: Send>(&self, work: impl FnOnce() -> Result<T, Failure> + Send) -> Result<T, Failure> {
+        // Only a download may write providers, so this thread gets nothing of their cache but its lock.
         let cache = self.provider_cache();
-        if self.needs_cluster() {
-            std::fs::create_dir_all(&cache).map_err(Failure::system(format!("can't create {}", cache.display())))?;
+        let lock = cache.join(stack::CACHE_LOCK);
+        if self.plan.parts.iter().any(|part| matches!(part.stack, Stack::Terraform(_))) {
+            let created =
+                std::fs::create_dir_all(&cache).and_then(|()| File::options().create(true).append(true).open(&lock));
+            created.map_err(Failure::system(format!("can't create {}", lock.display())))?;
         }
-        self.sandbox.examine(&[cache], work)
+        self.sandbox.examine(&[lock], work)
     }
 
     /// The downloads of `drydock dev` are used if there are any, but a check creates no folder that lasts.

@@ -61,7 +61,7 @@ pub(super) fn system_settings() -> Vec<PathBuf> {
 }
 
 /// The variables that lead a program to a home folder.
-pub(super) fn variables(home: &Path) -> [(&'static str, OsString); 5] {
+pub(super) fn variables(home: &Path) -> [(&'static str, OsString); 6] {
     let temporary = home.join("tmp");
     // Java ignores `HOME` and `TMPDIR`.
     let java = format!("-Duser.home=\"{}\" -Djava.io.tmpdir=\"{}\"", home.display(), temporary.display());
@@ -69,6 +69,8 @@ pub(super) fn variables(home: &Path) -> [(&'static str, OsString); 5] {
         ("JAVA_TOOL_OPTIONS", java.into()),
         ("GRADLE_USER_HOME", home.join(".gradle").into()),
         ("MISE_GLOBAL_CONFIG_FILE", home.join(MISE_SETTINGS).into()),
+        // Git fails at settings that it can see but not read.
+        ("GIT_CONFIG_NOSYSTEM", "1".into()),
         ("TMPDIR", temporary.into()),
         ("HOME", home.into()),
     ]

@@ -37,6 +37,8 @@ pub use self::confinement::relay_git;
 
 /// The usual name of [`Site::provider_cache`] in the cache folder.
 pub(super) const PROVIDER_CACHE: &str = "terraform.providers";
+/// This file in [`Site::provider_cache`] is locked during a download.
+pub(super) const CACHE_LOCK: &str = ".lock";
 /// The name of [`Site::build_lock`] in the state folder.
 pub(super) const BUILD_LOCK: &str = "build.lock";
 

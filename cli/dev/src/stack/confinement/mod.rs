@@ -20,6 +20,8 @@ use super::Site;
 
 /// The parts of a state folder in which the repository's own code runs.
 const UNTRUSTED_FOLDERS: [&str; 2] = ["cdk", "terragrunt"];
+/// What it can write there. Git runs in Terragrunt's downloads, so those aren't among them. Scripts open `/dev/stderr`, which is the log.
+const UNTRUSTED_OUTPUTS: [&str; 4] = ["cdk", "terragrunt/copy", "terragrunt/marks", "tool.log"];
 
 pub(super) struct Confinement {
     pub(super) sandbox: Sandbox,
@@ -53,10 +55,8 @@ impl Confinement {
     pub(super) fn admit(&self, command: &mut Command, role: Role) -> Access {
         let mut access = self.sandbox.admit(command.as_std_mut(), role);
         if role == Role::Untrusted {
-            let folders = UNTRUSTED_FOLDERS.map(|name| self.state_folder.join(name));
-            access.run.extend(folders.clone());
-            // Scripts open `/dev/stderr`, which is the log.
-            access.write.extend(folders.into_iter().chain([self.state_folder.join("tool.log")]));
+            access.run.extend(UNTRUSTED_FOLDERS.map(|name| self.state_folder.join(name)));
+            access.write.extend(UNTRUSTED_OUTPUTS.map(|name| self.state_folder.join(name)));
             return access;
         }
         access.write.push(self.sandbox.work_folder().to_owned());

@@ -23,7 +23,7 @@ use super::survey::{LOCK_FILE, Survey, unreadable};
 use crate::stack::environment::find_program;
 use crate::stack::progress::Progress;
 use crate::stack::tool::{Runner, Tool};
-use crate::stack::{Site, files, shims, tool};
+use crate::stack::{CACHE_LOCK, Site, files, shims, tool};
 
 pub(super) const STATE_FILE: &str = "terraform.tfstate";
 const OVERRIDE_FILE: &str = "zz_drydock_override.tf.json";
@@ -286,7 +286,7 @@ impl<'a> Workspace<'a> {
     async fn download(&self, arguments: &[&str], mut observe: impl FnMut(&str)) -> Result<(), Failure> {
         let screen = self.site.context.screen;
         files::create_folder(&self.provider_cache)?;
-        let _lock = tool::lock(&self.provider_cache.join(".lock"), "another project's download", &screen).await?;
+        let _lock = tool::lock(&self.provider_cache.join(CACHE_LOCK), "another project's download", &screen).await?;
         let has_logins = !self.site.outside.withholds_terraform_logins;
         if has_logins {
             static ANNOUNCEMENT: Once = Once::new();

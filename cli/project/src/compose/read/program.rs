@@ -48,7 +48,8 @@ impl<'a> Compose<'a> {
         let sandbox = sandbox::for_programs()?;
         for (program, first_arguments) in PROGRAMS {
             let mut command = programs::command(program, Purpose::Compose);
-            let version = run(command.args(first_arguments).args(["version", "--short"]), sandbox.as_ref());
+            let version =
+                run(command.args(first_arguments).args(["version", "--short"]).stdin(Stdio::null()), sandbox.as_ref());
             if let Ok(Output { is_success: true, stdout, .. }) = version {
                 return Ok(Self {
                     program,
@@ -152,11 +153,11 @@ fn run(command: &mut Command, sandbox: Option<&Sandbox>) -> io::Result<Output> {
     // Unlike pipes, these unnamed files can't fill up while this thread waits.
     let stdout = tempfile::tempfile_in(temporary_folder(sandbox))?;
     let stderr = tempfile::tempfile_in(temporary_folder(sandbox))?;
-    command.stdin(Stdio::null()).stdout(stdout.try_clone()?).stderr(stderr.try_clone()?);
+    command.stdout(stdout.try_clone()?).stderr(stderr.try_clone()?);
     let mut child = match sandbox {
         None => command.spawn()?,
         Some(sandbox) => {
-            let access = sandbox.admit(command, Role::Untrusted);
+            let access = sandbox.admit(command.stdin(Stdio::null()), Role::Untrusted);
             sandbox.spawn(command, access, |mut command| {
                 let child = command.spawn();
                 (command, child)

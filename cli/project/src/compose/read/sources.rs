@@ -52,7 +52,8 @@ pub(super) fn all(source: &Source, project_folder: &Path) -> Vec<PathBuf> {
 }
 
 fn document_in(file: &Path) -> Option<Value> {
-    let bytes = std::fs::read(file).ok()?;
+    // A pipe can be read only once, and a device has no end.
+    let bytes = std::fs::read(Some(file).filter(|file| file.is_file())?).ok()?;
     drydock_yaml::read(&drydock_model::text_file::decode(&bytes).ok()?, Options::default()).ok()
 }
 
