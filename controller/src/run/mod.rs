@@ -9,7 +9,7 @@ use std::sync::Arc;
 use drydock_bodies::BodyFile;
 use drydock_consensus::log_store::Vigil;
 use drydock_consensus::{
-    Cipher, Fatal, Identity, Membership, Node, NodeOptions, OnSync, RaftId, Start, StoreKind, TransferError,
+    Cipher, Fatal, Handle, Identity, Membership, Node, NodeOptions, OnSync, RaftId, Start, StoreKind, TransferError,
 };
 use drydock_controller_hooks::Services;
 use drydock_controller_hooks::host::clock::Clock;
@@ -19,6 +19,7 @@ use drydock_controller_hooks::host::settings::ConfigError;
 use drydock_controller_hooks::host::view::View;
 use drydock_model::arn::Scope;
 use drydock_proto::control::AddControllerRequest;
+use drydock_state::Outcome;
 use tokio::net::TcpListener;
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
@@ -297,23 +298,13 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
     let (leaderships, dirty, audit) = (Leaderships::new(), DirtyFeed::default(), Audit::start(&config.data_dir));
     links.let_speak(!founds);
     let (told, raft) = ((leaderships.clone(), directory.clone(), dirty.clone()), metrics.raft.clone());
-    let repairs = Repairs::new(
-        BodyFile::within(&config.data_dir).with_cipher(&keys.cipher),
-        &config.name,
-        &identity,
-        directory.clone(),
-    );
+    let bodies = BodyFile::within(&config.data_dir).with_cipher(&keys.cipher);
+    let repairs = Repairs::new(bodies, &config.name, &identity, directory.clone());
     let machine =
         Machine::new(view.clone(), events.clone(), told, metrics.clone(), Arc::clone(&audit), Arc::clone(&repairs));
-    let options =
-        node_options(config, identity, start, keys.cipher.clone(), OnSync::new(move |took| raft.synced(took)))?;
-    let ((tell_fatal, fatal), peers, invocations) = (oneshot::channel(), links.clone(), machine.invocations.clone());
-    // Reads the whole state from the disk: not on a worker of the runtime.
-    let started = tokio::task::spawn_blocking(move || {
-        Node::start(options, machine, peers, move |fatal| drop(tell_fatal.send(fatal)))
-    });
-    let started = started.await.map_err(|error| RunError::Panicked(error.to_string()))?;
-    let (node, handle) = repairs.file.fault().map_or(started, |fault| Err(fault.into()))?;
+    let (on_sync, invocations) = (OnSync::new(move |took| raft.synced(took)), machine.invocations.clone());
+    let options = node_options(config, identity, start, keys.cipher.clone(), on_sync)?;
+    let (node, handle, fatal) = start_node(options, machine, links.clone(), &repairs.file).await?;
     let repairs_end = repairs.stop.clone().drop_guard();
     let (vigil, forwarded) = (Vigil::begin(&config.data_dir, store)?, Forwarded::default());
     // Before anything is sent: two controllers under one id would vote twice.
@@ -370,6 +361,22 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
     let doors = joining::doors(config, !directory.now().by_id.is_empty());
     let peer_service = PeerService { links, directory, handle, forwarded, stop: CancellationToken::new() };
     Ok(Running { core, node, peer_service, founds, announcement: (doors, member), vigil, repairs_end, fatal })
+}
+
+/// Reads the whole state from the disk, and so not on a worker of the runtime. The receiver gets the reason if the node can't go on.
+async fn start_node(
+    options: NodeOptions,
+    machine: Machine,
+    peers: Links,
+    bodies: &BodyFile,
+) -> Result<(Node, Handle<Outcome>, oneshot::Receiver<Fatal>), RunError> {
+    let (tell_fatal, fatal) = oneshot::channel();
+    let started = tokio::task::spawn_blocking(move || {
+        Node::start(options, machine, peers, move |fatal| drop(tell_fatal.send(fatal)))
+    });
+    let started = started.await.map_err(|error| RunError::Panicked(error.to_string()))?;
+    let (node, handle) = bodies.fault().map_or(started, |fault| Err(fault.into()))?;
+    Ok((node, handle, fatal))
 }
 
 fn node_options(
