@@ -68,6 +68,7 @@ struct Garbage {
 pub struct BodyFile {
     path: PathBuf,
     cipher: Cipher,
+    writes_plain_text: bool,
     access: Mutex<Access>,
     garbage: Mutex<Garbage>,
     /// The ids of the bodies that couldn't be read, until they are released.
@@ -100,13 +101,19 @@ impl BodyFile {
     pub fn within(data: &Path) -> Self {
         let path = data.join(SNAPSHOTS).join(NAME);
         let (cipher, access, garbage, damaged, fault) = Default::default();
-        Self { path, cipher, access, garbage, damaged, on_damage: Box::new(|| ()), fault }
+        Self { path, cipher, writes_plain_text: false, access, garbage, damaged, on_damage: Box::new(|| ()), fault }
     }
 
     /// With the keys of the data folder. Sizes and checksums remain those of the plain text, so they are the same on every controller.
     #[must_use]
     pub fn with_cipher(self, cipher: &Cipher) -> Self {
         Self { cipher: cipher.clone(), ..self }
+    }
+
+    /// Whether new bodies stay in plain text. Encrypted bodies are read either way.
+    #[must_use]
+    pub fn in_plain_text(self, writes_plain_text: bool) -> Self {
+        Self { writes_plain_text, ..self }
     }
 
     /// Has a function called after each read that fails.
@@ -339,8 +346,8 @@ impl BodyStore for BodyFile {
             let insert = |(offset, body): (u64, &&[u8])| {
                 let size =
                     u32::try_from(body.len()).map_err(|error| rusqlite::Error::ToSqlConversionFailure(error.into()))?;
-                let stored =
-                    self.cipher.seal(body).map_err(|error| rusqlite::Error::ToSqlConversionFailure(error.into()))?;
+                let stored = if self.writes_plain_text { Ok(Cow::Borrowed(*body)) } else { self.cipher.seal(body) };
+                let stored = stored.map_err(|error| rusqlite::Error::ToSqlConversionFailure(error.into()))?;
                 let id = database::insert(connection, first_id.map(|first| first + offset), &stored)?;
                 Ok(Place { id, size, checksum: crc32fast::hash(body) })
             };

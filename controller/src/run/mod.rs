@@ -298,7 +298,7 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
     let (leaderships, dirty, audit) = (Leaderships::new(), DirtyFeed::default(), Audit::start(&config.data_dir));
     links.let_speak(!founds);
     let (told, raft) = ((leaderships.clone(), directory.clone(), dirty.clone()), metrics.raft.clone());
-    let bodies = BodyFile::within(&config.data_dir).with_cipher(&keys.cipher);
+    let bodies = BodyFile::within(&config.data_dir).with_cipher(&keys.cipher).in_plain_text(!keys.is_given);
     let repairs = Repairs::new(bodies, &config.name, &identity, directory.clone());
     let machine =
         Machine::new(view.clone(), events.clone(), told, metrics.clone(), Arc::clone(&audit), Arc::clone(&repairs));

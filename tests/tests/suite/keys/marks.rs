@@ -120,6 +120,11 @@ pub(super) fn read(cluster: &Cluster, at: usize) -> Result<Vec<String>> {
     Ok(responses)
 }
 
+/// Like [`revealing`], for controllers whose key is in their own folder. They don't encrypt the file of records and items.
+pub(super) fn revealing_besides_bodies(path: &Path) -> Result<Vec<PathBuf>> {
+    Ok(revealing(path)?.into_iter().filter(|file| !file.ends_with("bodies.sqlite")).collect())
+}
+
 /// The files at or below a path that have a value in plain text.
 pub(super) fn revealing(path: &Path) -> Result<Vec<PathBuf>> {
     if path.is_dir() {

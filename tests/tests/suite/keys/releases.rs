@@ -65,7 +65,7 @@ async fn a_cluster_without_a_key_gets_one_when_all_are_upgraded_and_encrypts_whe
     // Its folder now has both forms.
     restart(&mut cluster, 1, &new).await?;
     assert!(marks::read(&cluster, 1)? == stored && common_key(&cluster).await? == key);
-    assert_eq!(marks::revealing(cluster.folder())?, [Path::new(""); 0]);
+    assert_eq!(marks::revealing_besides_bodies(cluster.folder())?, [Path::new(""); 0]);
     cluster.finish().await
 }
 

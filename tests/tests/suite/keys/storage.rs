@@ -38,7 +38,7 @@ pub(super) fn restore(cluster: &Cluster, backup: &Path, key: Option<&Path>) -> R
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn no_file_has_a_value_in_plain_text_and_a_restore_has_them_all() -> Result<()> {
+async fn no_log_blob_or_backup_has_a_value_in_plain_text_and_a_restore_has_them_all() -> Result<()> {
     let mut cluster = without_key(Options { controllers: 2, ..Options::default() }).await?;
     marks::store(&cluster.controllers[0].aws_address).await?;
     let stored = marks::read(&cluster, 0)?;
@@ -60,7 +60,7 @@ async fn no_file_has_a_value_in_plain_text_and_a_restore_has_them_all() -> Resul
     for member in &mut cluster.controllers {
         member.stop().await?;
     }
-    assert_eq!(marks::revealing(cluster.folder())?, [Path::new(""); 0]);
+    assert_eq!(marks::revealing_besides_bodies(cluster.folder())?, [Path::new(""); 0]);
 
     let (data, copy) = (cluster.controllers[0].data_dir.clone(), cluster.folder().join("copy.key"));
     std::fs::remove_dir_all(&data)?;
@@ -84,6 +84,22 @@ async fn no_file_has_a_value_in_plain_text_and_a_restore_has_them_all() -> Resul
     cluster.controllers[0].start()?;
     cluster.leader().await?;
     assert!(marks::read(&cluster, 0)? == stored);
+    cluster.finish().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn with_its_key_elsewhere_a_folder_has_no_item_in_plain_text_either() -> Result<()> {
+    let mut cluster = Cluster::start(Options { controllers: 1, instances: 0, ..Options::default() }).await?;
+    marks::store(&cluster.controllers[0].aws_address).await?;
+    let member = &mut cluster.controllers[0];
+    wait::holds("the items are moved", READY_MAX, async || {
+        ensure!(member.data_dir.join("snapshots/bodies.sqlite").metadata()?.len() > 1_000_000);
+        Ok(())
+    })
+    .await?;
+    member.stop().await?;
+    assert_eq!(marks::revealing(&member.data_dir)?, [Path::new(""); 0]);
     cluster.finish().await
 }
 
@@ -113,7 +129,7 @@ async fn a_lost_key_is_named_and_never_replaced() -> Result<()> {
         assert_eq!(std::fs::read_to_string(&file).ok().as_deref(), contents);
     }
     Run::of(recover(&cluster).arg("--secrets-key").arg(&moved))?.ok()?;
-    assert_eq!(marks::revealing(&data)?, [Path::new(""); 0]);
+    assert_eq!(marks::revealing_besides_bodies(&data)?, [Path::new(""); 0]);
     std::fs::rename(moved, file)?;
     cluster.controllers[0].start()?;
     cluster.leader().await?;
