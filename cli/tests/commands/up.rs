@@ -364,7 +364,7 @@ fn a_controller_that_lost_its_disk_is_replaced() {
         ("controller-3", |disk| std::fs::remove_dir_all(disk).unwrap(), "by another disk"),
         ("controller-1", |disk| std::fs::write(last_log(disk), [7; 4_096]).unwrap(), "lost acknowledged writes"),
         ("controller-3", |disk| std::fs::remove_dir_all(disk).unwrap(), "is a member already"),
-        ("controller-3", another_clusters, "of cluster"),
+        ("controller-3", another_clusters, "is encrypted with the key"),
         ("controller-2", another_controllers, "is that of controller \"controller-1\""),
         ("controller-2", |_| {}, "removed"),
     ];

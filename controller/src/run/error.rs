@@ -180,6 +180,7 @@ impl RunError {
             | Self::OtherCluster { .. }
             | Self::Twin { .. }
             | Self::NotTaken { .. }
+            | Self::Vault(KeyError::Lacking { .. })
             | Self::Foreign { .. }
             | Self::ForeignName { .. } => true,
             Self::Store(error) => error.is_for_good(),

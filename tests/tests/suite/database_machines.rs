@@ -161,7 +161,10 @@ async fn a_snapshot_survives_its_machine_and_the_loss_of_all_disks() -> Result<(
     for machine in CONTROLLERS {
         site.destroy(machine, "controller").await?;
     }
-    site.run(CONTROLLERS[0], &drydock("controller restore --data-dir /srv/controller /srv/backup"))?;
+    site.run(
+        CONTROLLERS[0],
+        &drydock("controller restore --data-dir /srv/controller --secrets-key /etc/secrets.key /srv/backup"),
+    )?;
     site.start_controller(CONTROLLERS[0], &[])?;
     assert_eq!(site.restore_on(FIRST, "third").await?, checksum);
     site.destroy(FIRST, "agent").await
