@@ -11,7 +11,7 @@ use drydock_controller_hooks::host::caller::Caller;
 use drydock_controller_hooks::host::errors::ApiError;
 use drydock_model::text_file;
 use drydock_proto::ecs::CreateClusterRequest;
-use drydock_tls::{Enrolment, Name, PROCESS, Role, write_private};
+use drydock_tls::{CREDENTIALS_FILE, Enrolment, Name, PROCESS, Role, write_private};
 
 use super::internal;
 use crate::config::{Config, make_secrets_key};
@@ -20,18 +20,23 @@ use crate::limits::{ACCESS_CHECK_EVERY, LEADER_RETRY};
 
 /// Links in clear text are replaced at this check after the first certificate, when the other controllers have theirs too.
 const RELINK_AT_CHECK: u64 = 3;
+const REISSUE: &str =
+    "Delete that file and start the controller once without --init, so that it signs a new certificate";
 
 /// Loads the credentials, and founds a closed cluster or redeems the token. Both give this controller its key for secrets.
 pub(crate) async fn prepare(config: &Config, is_new: bool) -> io::Result<()> {
-    PROCESS.open(&config.data_dir)?;
+    PROCESS
+        .open(&config.data_dir)
+        .map_err(|error| if is_new { error } else { Error::new(error.kind(), format!("{error}. {REISSUE}")) })?;
     let key_file = crate::keys::file_of(config);
     if config.trust.init && is_new && PROCESS.name().is_none() {
         make_secrets_key(&key_file)?;
         PROCESS.require()?;
     } else if config.trust.init && (is_new || !PROCESS.is_required()) {
-        return Err(Error::other(
-            "--init needs an empty data folder. To close an existing cluster, run `drydock trust enable`",
-        ));
+        return Err(Error::other(format!(
+            "--init needs an empty data folder. To close an existing cluster, run `drydock trust enable`. If it is closed already, \
+             {CREDENTIALS_FILE} is damaged. {REISSUE}"
+        )));
     } else if let Some(token) = config.trust.token.as_ref().filter(|_| is_new && PROCESS.name().is_none()) {
         let (name, controllers) = (config.name.clone(), config.join.iter().cloned().collect());
         let enrolment = Enrolment {

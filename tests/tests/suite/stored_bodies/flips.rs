@@ -16,6 +16,7 @@ use super::shop::{Body, Failures, PAGE_BYTES, Shop, bodies_in, flip};
 
 const FLIPS: usize = 200;
 const ITEM: &str = "an item";
+const LOG: &str = "the log";
 const OBJECT: &str = "an object";
 
 /// The bytes of one file among which a flip chooses.
@@ -79,13 +80,14 @@ fn areas(data: &Path) -> Result<BTreeMap<String, Vec<Area>>> {
         let name = file.to_string_lossy();
         let kind = match name.split(['/', '-']).next() {
             Some("blobs") => OBJECT,
-            Some("raft") => "the log",
+            Some("raft") if name.ends_with(".raftlog") => LOG,
+            Some("raft") => "a spare file of the log",
             _ if name.starts_with("snapshots/snap-") => "a snapshot",
             _ => &name,
         };
-        add(kind, &mut [(0, bytes.len())].into_iter());
+        add(kind, &mut [(0, if kind == LOG { log_end(&bytes) } else { bytes.len() })].into_iter());
         if Some(file) == newest_log {
-            add("the last entries of the log", &mut [(log_end(&bytes) - 600, 600)].into_iter());
+            add("the last entries of the log", &mut [(log_end(&bytes).saturating_sub(600), 600)].into_iter());
             add("the log's header", &mut [(0, 100)].into_iter());
         } else if name.ends_with("bodies.sqlite") {
             let (records, items): (Vec<_>, Vec<_>) =
@@ -241,4 +243,35 @@ async fn a_flipped_bit_costs_one_controller_at_most_its_item_or_is_named() -> Re
 #[ignore = "full"]
 async fn a_flipped_bit_costs_three_controllers_nothing() -> Result<()> {
     flip_bits(3).await
+}
+
+/// Only a closed cluster has this file.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn a_controller_with_damaged_credentials_signs_new_ones_or_says_how() -> Result<()> {
+    let mut cluster = Cluster::start(options(1)).await?;
+    cluster.close().await?;
+    let file = cluster.controllers[0].data_dir.join("credentials.json");
+    let flips = variable("DRYDOCK_TEST_FLIPS", FLIPS)?.div_ceil(10);
+    for turn in 0..flips {
+        cluster.controllers[0].kill()?;
+        let bytes = std::fs::read(&file)?.len();
+        flip(&file, (2 * turn + 1) * bytes / (2 * flips), u8::try_from(turn % 8)?)?;
+        cluster.controllers[0].start()?;
+        let is_decided = async || {
+            if !cluster.controllers[0].process()?.is_running() {
+                return Ok(false);
+            }
+            cluster.run("status").map(|_| true)
+        };
+        if !wait::until("the controller serves or ends", READY_MAX, is_decided).await?.0 {
+            let said = cluster.controllers[0].said();
+            cluster.controllers[0].take_process()?;
+            ensure!(said.contains("credentials.json") && said.contains("Delete that file"), "{said}");
+            std::fs::remove_file(&file)?;
+            cluster.controllers[0].start()?;
+            wait::until("the controller serves", READY_MAX, async || cluster.run("status")).await?;
+        }
+    }
+    cluster.finish().await
 }
