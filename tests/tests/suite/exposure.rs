@@ -56,7 +56,6 @@ async fn an_open_cluster_listens_beyond_loopback_only_if_asked() -> Result<()> {
     // The upgrade's steps: the flag is needed until the cluster is closed.
     machines.stop(FIRST, "controller").await?;
     refuses(&machines, FIRST, FOUND_OPEN, "drydock trust")?;
-    machines.run(FIRST, "umask 077; printf %032d 1 | base64 > given.key; test -e /var/lib/drydock/controller/secrets.key || cp given.key /var/lib/drydock/controller/secrets.key")?;
     machines.spawn(FIRST, "controller", &format!("{FOUND_OPEN} --insecure"))?;
     for command in ["trust enable", "trust require"] {
         machines.until(FIRST, &format!("drydock --endpoint {FIRST}:7700 {command}")).await?;
