@@ -129,7 +129,7 @@ async fn of_two_that_were_recovered_one_goes_on() {
         member.stop().await;
     }
     for member in &cluster.members[..2] {
-        Remains::read(&member.config.data_dir).unwrap().recover().unwrap();
+        Remains::read(&member.config.data_dir, None).unwrap().recover().unwrap();
     }
     cluster.members[0].restart().await;
     create(&cluster.members[0], "after").await;
@@ -150,7 +150,7 @@ async fn a_recovered_controller_has_its_name_and_addresses_from_its_first_respon
     let member = &mut cluster.members[0];
     create(member, "before").await;
     member.stop().await;
-    Remains::read(&member.config.data_dir).unwrap().recover().unwrap();
+    Remains::read(&member.config.data_dir, None).unwrap().recover().unwrap();
     member.restart().await;
 
     let status = eventually("it responds", || member.status()).await;
@@ -182,7 +182,7 @@ async fn recovery_applies_the_writes_of_services() {
             .await;
     assert_eq!(response.status, 200, "{}", response.body);
     member.stop().await;
-    Remains::read(&member.config.data_dir).unwrap().recover().unwrap();
+    Remains::read(&member.config.data_dir, None).unwrap().recover().unwrap();
 }
 
 /// It founds a cluster, is told that one runs without it, and starts over to join that one.
@@ -193,7 +193,7 @@ async fn one_that_starts_over_keeps_its_ports_and_joins_no_other_cluster() {
     for member in &mut cluster.members {
         member.stop().await;
     }
-    Remains::read(&cluster.members[0].config.data_dir).unwrap().recover().unwrap();
+    Remains::read(&cluster.members[0].config.data_dir, None).unwrap().recover().unwrap();
     cluster.members[0].restart().await;
     create(&cluster.members[0], "after").await;
     // Each asks a wrong address first, and then the right one.

@@ -1,6 +1,6 @@
 //! The clusters, backups and commands of release 0.5.0, which encrypted none of them and needed no key.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Result, ensure};
@@ -65,7 +65,7 @@ async fn a_cluster_without_a_key_gets_one_when_all_are_upgraded_and_encrypts_whe
     // Its folder now has both forms.
     restart(&mut cluster, 1, &new).await?;
     assert!(marks::read(&cluster, 1)? == stored && common_key(&cluster).await? == key);
-    assert_eq!(marks::revealing_besides_bodies(cluster.folder())?, [Path::new(""); 0]);
+    assert_eq!(marks::revealing_besides_bodies(cluster.folder())?, Vec::<PathBuf>::new());
     cluster.finish().await
 }
 

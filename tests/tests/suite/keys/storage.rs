@@ -1,6 +1,6 @@
 //! Controllers that are given no key agree on one, and encrypt their folders and their backups with it.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Result, ensure};
 use drydock_tests::cluster::{Cluster, Options, READY_MAX};
@@ -60,7 +60,7 @@ async fn no_log_blob_or_backup_has_a_value_in_plain_text_and_a_restore_has_them_
     for member in &mut cluster.controllers {
         member.stop().await?;
     }
-    assert_eq!(marks::revealing_besides_bodies(cluster.folder())?, [Path::new(""); 0]);
+    assert_eq!(marks::revealing_besides_bodies(cluster.folder())?, Vec::<PathBuf>::new());
 
     let (data, copy) = (cluster.controllers[0].data_dir.clone(), cluster.folder().join("copy.key"));
     std::fs::remove_dir_all(&data)?;
@@ -79,7 +79,7 @@ async fn no_log_blob_or_backup_has_a_value_in_plain_text_and_a_restore_has_them_
     let refused = restore(&cluster, &cut, Some(&copy))?;
     assert!(refused.stderr.contains("cut off") && !data.exists(), "{refused:?}");
     restore(&cluster, &backup, Some(&copy))?.ok()?;
-    assert_eq!(marks::revealing(&data)?, [Path::new(""); 0]);
+    assert_eq!(marks::revealing(&data)?, Vec::<PathBuf>::new());
     cluster.controllers[0].configure(&json!({ "secrets_key": copy }))?;
     cluster.controllers[0].start()?;
     cluster.leader().await?;
@@ -99,7 +99,7 @@ async fn with_its_key_elsewhere_a_folder_has_no_item_in_plain_text_either() -> R
     })
     .await?;
     member.stop().await?;
-    assert_eq!(marks::revealing(&member.data_dir)?, [Path::new(""); 0]);
+    assert_eq!(marks::revealing(&member.data_dir)?, Vec::<PathBuf>::new());
     cluster.finish().await
 }
 
@@ -129,7 +129,7 @@ async fn a_lost_key_is_named_and_never_replaced() -> Result<()> {
         assert_eq!(std::fs::read_to_string(&file).ok().as_deref(), contents);
     }
     Run::of(recover(&cluster).arg("--secrets-key").arg(&moved))?.ok()?;
-    assert_eq!(marks::revealing_besides_bodies(&data)?, [Path::new(""); 0]);
+    assert_eq!(marks::revealing_besides_bodies(&data)?, Vec::<PathBuf>::new());
     std::fs::rename(moved, file)?;
     cluster.controllers[0].start()?;
     cluster.leader().await?;
