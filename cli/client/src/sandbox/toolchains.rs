@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::ffi::OsString;
-use std::os::unix::fs::symlink;
+use std::os::unix::fs::{PermissionsExt as _, symlink};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
@@ -37,6 +37,10 @@ const BESIDE_BIN: [&str; 6] = ["lib", "lib64", "libexec", "pyvenv.cfg", "version
 const INSTALLATION_MARKS: [&str; 5] = ["go.env", "lib/jvm.cfg", "bin/m2.conf", "conda-meta", "libexec/pyenv"];
 /// The links in further folders of programs aren't followed.
 const FOLDERS_MAX: usize = 500;
+/// Users wrap these programs in scripts of their own.
+const WRAPPED: &str = "terraform tofu terragrunt cdk node python python3 docker docker-compose";
+/// A larger file isn't taken for such a script.
+const WRAPPER_BYTES_MAX: u64 = 16 << 10;
 const MISE_SETTINGS: &str = ".config/mise/config.toml";
 
 /// What the programs in a sandbox can read and run.
@@ -100,6 +104,16 @@ fn links_into(home: &Path) -> Vec<(PathBuf, PathBuf)> {
     links
 }
 
+/// The programs that a script names by their absolute paths.
+fn named_programs(script: &Path) -> Vec<PathBuf> {
+    let is_small = script.metadata().is_ok_and(|file| file.is_file() && file.len() <= WRAPPER_BYTES_MAX);
+    let Some(Ok(text)) = is_small.then(|| fs::read_to_string(script)) else { return Vec::new() };
+    let is_program =
+        |path: &&Path| path.metadata().is_ok_and(|file| file.is_file() && file.permissions().mode() & 0o111 != 0);
+    let paths = text.split([' ', '\t', '\n', '"', '\'', '=']).map(Path::new).filter(|path| path.is_absolute());
+    paths.filter(is_program).map(Path::to_owned).collect()
+}
+
 /// What a folder of programs needs around it.
 fn surroundings(folder: &Path) -> Vec<PathBuf> {
     let packages = folder.ancestors().filter(|above| above.ends_with("node_modules")).last();
@@ -135,7 +149,9 @@ impl Toolchains {
         while let Some(folder) = pending.pop().filter(|_| seen.len() < FOLDERS_MAX) {
             let Some(real) = repositories.trusted(&folder).filter(|real| seen.insert(real.clone())) else { continue };
             paths.extend(surroundings(&real));
-            for link in entries(&real).filter(|entry| entry.is_symlink() && entry.is_file()) {
+            let wrappers = words(WRAPPED).map(|name| real.join(name)).filter(|script| !repositories.controls(script));
+            let wrapped = wrappers.flat_map(|script| named_programs(&script));
+            for link in entries(&real).filter(|entry| entry.is_symlink() && entry.is_file()).chain(wrapped) {
                 let Some(target) = repositories.trusted(&link) else { continue };
                 let folder = target.with_file_name("");
                 paths.extend(surroundings(&folder));

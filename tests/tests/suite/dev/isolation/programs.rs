@@ -46,6 +46,18 @@ fn terraform_is_found_behind_a_wrapper_and_behind_a_shim() -> Result<()> {
 
 #[test]
 #[ignore = "full"]
+fn a_wrapper_of_the_user_reaches_the_program_that_it_names() -> Result<()> {
+    let user = Reviewer::new()?;
+    user.write("home/shop/cdk.json", r#"{"app": "true"}"#)?;
+    user.write("bin/cdk", "#!/bin/sh\nexec \"TOP/home/tools/cdk-2\" \"$@\"\n")?;
+    user.write("home/tools/cdk-2", "#!/bin/sh\necho \"reached with $1\"; exit 1\n")?;
+    let output = user.output("\"$DRYDOCK\" check .")?;
+    assert!(output.contains("reached with synth"), "{output}");
+    Ok(())
+}
+
+#[test]
+#[ignore = "full"]
 fn an_app_gets_only_the_variables_that_the_user_passes_on() -> Result<()> {
     let user = Reviewer::new()?;
     user.write_app("echo \"seen: $STAGE,$DATABASE_URL,$GIT_DIR,$AWS_PROFILE.\"")?;
