@@ -73,9 +73,8 @@ async fn a_cors_rule_grants_a_page_no_permission() -> Result<()> {
 
     let statement = json!({ "Effect": "Allow", "Principal": "*", "Action": "s3:PutObject", "Resource": "arn:aws:s3:::uploads/in/*" });
     expect(member, ("PUT /uploads?policy", &[], &json!({ "Statement": [statement] }).to_string()), 204, "").await?;
-    expect(member, ("PUT /uploads?acl", &["X-Amz-Acl: public-read"], ""), 200, "").await?;
     for (first, status) in
-        [("PUT /uploads/in/a", 200), ("PUT /uploads/a", 403), ("GET /uploads/in/a", 403), ("GET /uploads", 200)]
+        [("PUT /uploads/in/a", 200), ("PUT /uploads/a", 403), ("GET /uploads/in/a", 403), ("GET /uploads", 403)]
     {
         gets(member, (first, &[SITE], ""), status).await?;
     }
