@@ -11,6 +11,9 @@ use drydock_tests::{releases, workspace};
 
 use crate::labels;
 
+/// Fields that would now always have their default, which the wire leaves out. Their numbers are reserved.
+const RETIRED: [&str; 1] = ["drydock.edge.v1.message Distribution bool has_only_http = 10"];
+
 #[test]
 #[ignore = "needs releases"]
 fn every_label_of_each_release_is_obeyed() -> Result<()> {
@@ -32,7 +35,7 @@ fn every_field_and_rpc_of_each_release_is_there() -> Result<()> {
         let mut before = BTreeSet::new();
         declarations(&release.folder.join("proto"), &mut before)?;
         assert!(before.len() > 1_000, "{} declarations in {}", before.len(), release.name);
-        let gone: Vec<&String> = before.difference(&now).collect();
+        let gone: Vec<&String> = before.difference(&now).filter(|line| !RETIRED.contains(&line.as_str())).collect();
         assert!(gone.is_empty(), "gone or changed since {}: {gone:#?}", release.name);
     }
     Ok(())
