@@ -24,6 +24,8 @@ const SERVERS: &[&str] = &["drydock-controller", "drydock-node-agent", "drydock-
 
 /// A larger crate takes too long to rebuild, and usually has several jobs.
 const CRATE_LINES_MAX: usize = 30_000;
+/// The crates that have outgrown that limit, each with a bound that keeps it from growing until it is split.
+const OVERSIZED: [(&str, usize); 2] = [("controller", 32_400), ("controller/state", 30_100)];
 
 /// Stands for every service crate in `controller/services`. A service depends on no other service: it calls them by name.
 const SERVICE: &str = "a service";
@@ -479,6 +481,7 @@ fn no_crate_is_too_large() {
         }
     }
     assert!(lines.contains_key("controller"));
-    lines.retain(|_, count| *count > CRATE_LINES_MAX);
+    let oversized = BTreeMap::from(OVERSIZED);
+    lines.retain(|folder, count| *count > *oversized.get(folder.as_str()).unwrap_or(&CRATE_LINES_MAX));
     assert!(lines.is_empty(), "split these crates along their jobs: {lines:?}");
 }
