@@ -16,7 +16,7 @@ use crate::failure::Failure;
 use crate::load::complaint::render;
 use crate::load::request::read_text;
 use crate::load::tree::{Member, Node, Position, Value};
-use crate::load::{Complaint, LoadError, json, yaml};
+use crate::load::{Complaint, LoadError, invisible, json, yaml};
 
 /// An empty file is usually the result of a step that has failed, and the AWS CLI refuses it too.
 const EMPTY: &str = "the file is empty: write [] if there are no parameters";
@@ -39,7 +39,10 @@ pub struct SamEnvironment {
 /// The file can't be read, is empty, or has none of these forms.
 pub fn read(path: &Path) -> Result<BTreeMap<String, String>, Failure> {
     let (name, text) = read_lines(path)?;
-    parse(path, &text).map_err(|complaint| wrong(&name, complaint))
+    parse(path, &text).map_err(|complaint| {
+        let culprit = invisible::culprit(&text, |text| Vec::from_iter(parse(path, text).err()));
+        wrong(&name, culprit.unwrap_or(complaint))
+    })
 }
 
 /// Reads all environments of SAM's configuration, by their names.
@@ -152,7 +155,7 @@ fn from_node(path: &Path, node: &Node) -> Result<Parameters, Complaint> {
         Value::Object(members) => {
             // A template configuration may have no parameters.
             let is_section = |name: &str| ["Tags", "StackPolicy"].contains(&name);
-            for member in members.iter().filter(|member| member.node.value != Value::Null) {
+            for member in members {
                 if !is_section(&member.name) || member.node.value.scalar_text().is_some() {
                     parameters.insert(member.name.clone(), value_text(&member.node)?);
                 }

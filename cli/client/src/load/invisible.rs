@@ -25,7 +25,7 @@ fn invisible(letter: char) -> Option<(&'static str, &'static str)> {
 }
 
 /// The first invisible character that changes which lines `read` complains about. Those in comments and strings don't.
-pub(super) fn culprit(text: &str, read: impl Fn(&str) -> Vec<Complaint>) -> Option<Complaint> {
+pub(crate) fn culprit(text: &str, read: impl Fn(&str) -> Vec<Complaint>) -> Option<Complaint> {
     let found: Vec<(usize, char)> = text.char_indices().filter(|(_, letter)| invisible(*letter).is_some()).collect();
     if found.is_empty() {
         return None;

@@ -9,7 +9,7 @@ pub mod account;
 pub mod blame;
 pub mod complaint;
 pub mod deserialize;
-mod invisible;
+pub(crate) mod invisible;
 pub mod json;
 mod lacking;
 pub mod place;

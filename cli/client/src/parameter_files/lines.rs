@@ -14,7 +14,7 @@ pub(super) fn parse(text: &str) -> Result<Parameters, Complaint> {
     let mut rest = skip_blanks(text);
     while !rest.is_empty() {
         let wrong = |message: String| Complaint::at(position(text, text.len() - rest.len()), message);
-        let (key, after_key) = split_key(rest).ok_or_else(|| wrong(missing_key(rest).to_owned()))?;
+        let (key, after_key) = split_key(rest).ok_or_else(|| wrong("expected Key=Value".to_owned()))?;
         let (value, after) = split_value(after_key).map_err(|cause| wrong(format!("{key}: {cause}")))?;
         parameters.insert(key.to_owned(), value);
         rest = skip_blanks(after);
@@ -38,13 +38,6 @@ pub(super) fn skip_blanks(mut text: &str) -> &str {
 
 fn split_line(text: &str) -> (&str, &str) {
     text.split_once('\n').unwrap_or((text, ""))
-}
-
-fn missing_key(text: &str) -> &'static str {
-    match split_line(text).0.split_once('=') {
-        Some((key, _)) if !key.is_ascii() => "the parameter's name has an invisible or unusual character",
-        _ => "expected Key=Value",
-    }
 }
 
 /// Takes `Key=` or `ParameterKey=Key,ParameterValue=` from the start of a text.

@@ -57,6 +57,7 @@ fn every_form_gives_the_same_parameters_with_any_line_ends() {
 fn a_value_is_what_its_own_tool_makes_of_it() {
     for (name, text, value) in [
         ("a.env", "A=Basic YQ==", "Basic YQ=="),
+        ("a.yaml", "A:\nTags:", ""),
         ("a.env", "A=#fff", "#fff"),
         ("a.env", "A= # nothing", ""),
         ("a.env", "A='b # $c\\n'", "b # $c\\n"),
@@ -89,7 +90,8 @@ fn a_mistake_is_named_without_the_values_around_it() {
     for (name, text, start) in [
         ("a.txt", "A=1\rhunter2", "a.txt:2:1: expected Key=Value"),
         ("a.txt", "hunter2", "a.txt:1:1: expected Key=Value"),
-        ("a.txt", "A=1\n\u{200b}B=hunter2", "a.txt:2:1: the parameter's name has an invisible"),
+        ("a.txt", "A=1\n\u{200b}B=hunter2", "a.txt:2:1: there is a zero-width space"),
+        ("a.toml", "A =\u{a0}'hunter2'", "a.toml:1:4: there is a no-break space"),
         ("a.txt", "A=\"hunter2\nB=1", "a.txt:1:1: A: the quote isn't closed"),
         ("a.txt", "A=hunter2 B=1", "a.txt:1:1: A: the line may have a second parameter"),
         ("a.txt", "A=hunter2 \\\nB=1", "a.txt:1:1: A: a line can't be continued"),
