@@ -7,10 +7,11 @@ use std::path::Path;
 use anyhow::{Context as _, Result, bail, ensure};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use drydock_tests::cluster::{Cluster, Member};
+use drydock_tests::cluster::{Cluster, Member, READY_MAX};
 use drydock_tests::dynamodb::{Table, key};
 use drydock_tests::http::JsonClient;
 use drydock_tests::kinesis::Stream;
+use drydock_tests::wait;
 use serde_json::{Value, json};
 
 use super::{await_local_snapshot, has_local_snapshot};
@@ -237,7 +238,8 @@ pub(super) async fn fill(member: &Member, count: u64) -> Result<()> {
     for number in 0..count {
         let mut item = key("filler", number % 10);
         item["data"] = json!({ "S": "~".repeat(350_000) });
-        table.call("PutItem", json!({ "Item": item })).await?;
+        let request = json!({ "Item": item });
+        wait::until("a write succeeds", READY_MAX, async || table.call("PutItem", request.clone()).await).await?;
     }
     Ok(())
 }

@@ -26,6 +26,11 @@ impl Layout {
     pub fn attributes_of(&self, key: &str) -> Value {
         let attribute = |(element, mut text): (&KeyElement, String)| {
             let kind = self.type_of(&element.attribute_name).unwrap_or("S");
+            if kind == "N"
+                && let Some(decimal) = decimal(&text)
+            {
+                text = decimal;
+            }
             while kind == "B" && !text.len().is_multiple_of(4) {
                 text.push('=');
             }
@@ -35,6 +40,22 @@ impl Layout {
         let parts: Vec<String> = serde_json::from_str(key).unwrap_or_default();
         self.key_schema.iter().zip(parts).map(attribute).collect()
     }
+}
+
+/// The usual spelling of a number in a key, where the exponent is that of the first digit: `12e1` is 12. `None` for zero, which has no
+/// exponent.
+fn decimal(number: &str) -> Option<String> {
+    let (mantissa, magnitude) = number.split_once('e')?;
+    let (sign, digits) = mantissa.strip_prefix('-').map_or(("", mantissa), |digits| ("-", digits));
+    let magnitude: isize = magnitude.parse().ok()?;
+    if magnitude < 0 {
+        return Some(format!("{sign}0.{}{digits}", "0".repeat(magnitude.unsigned_abs() - 1)));
+    }
+    let width = magnitude.unsigned_abs() + 1;
+    Some(match digits.split_at_checked(width) {
+        Some((whole, fraction)) if !fraction.is_empty() => format!("{sign}{whole}.{fraction}"),
+        _ => format!("{sign}{digits:0<width$}"),
+    })
 }
 
 /// The keys of a table's lost items.

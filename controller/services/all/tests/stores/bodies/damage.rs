@@ -7,6 +7,7 @@ use drydock_state::containment::{self, Batch};
 use drydock_state::damage::{DAMAGE, reading};
 use drydock_state::row::DocumentRow;
 use drydock_state::{Halt, State};
+use drydock_storage::dynamodb::definition::Layout;
 use drydock_storage::dynamodb::store::TableItem;
 use drydock_world::{World, ask, done, text};
 use serde_json::json;
@@ -168,5 +169,19 @@ fn a_reader_gets_an_error_at_lost_records_and_can_go_on_after_them() {
 
         run_for(world, DAY_MS + HOUR_MS);
         assert_eq!((keys(read(world)), problems(world, "loss")), (String::new(), Vec::new()));
+    }
+}
+
+#[test]
+fn the_key_of_a_lost_item_is_named_as_a_client_would_write_it() {
+    let numbers = ["0", "3", "12", "1200", "-1.25", "0.5", "-0.0012"].map(|number| ("N", number));
+    for (kind, text) in numbers.into_iter().chain([("S", "1e2"), ("B", "AA=="), ("B", "AAE="), ("B", "AAEC")]) {
+        let table = json!({
+            "KeySchema": [{ "AttributeName": "id", "KeyType": "HASH" }],
+            "AttributeDefinitions": [{ "AttributeName": "id", "AttributeType": kind }],
+        });
+        let layout: Layout = serde_json::from_value(table).unwrap();
+        let key = json!({ "id": { kind: text } });
+        assert_eq!(layout.attributes_of(&layout.key_of(&key).unwrap()), key);
     }
 }
