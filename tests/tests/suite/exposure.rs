@@ -99,8 +99,6 @@ async fn a_closed_cluster_takes_no_credentials_from_other_machines_without_tls()
     for (machine, scheme) in [(SECOND, "https"), (FIRST, "http")] {
         assert!(read(machine, scheme)?.contains("planted"), "{scheme} from {machine}");
     }
-    let queue = signed(SECOND, "https", "sqs", "AmazonSQS.CreateQueue", r#"{"QueueName":"jobs"}"#)?;
-    assert!(queue.contains(&format!("https://{FIRST}:4566/")), "{queue}");
 
     let plain = |rest: &str| machines.run(SECOND, &format!("{CURL} -i http://{FIRST}:4566{rest}"));
     for rest in

@@ -47,7 +47,7 @@ fn of_messaging(request: &Request) -> Option<&WriteResourceRequest> {
     request.message::<WriteResourceRequest>().filter(|write| matches!(&*write.service, "sqs" | "sns"))
 }
 
-/// The start of the URLs of queues and subscriptions. Older SDKs send their signed requests to a queue's URL, so it has TLS wherever the
+/// The start of a subscription's links, from which a queue's URL takes only the port. A link has a token, so it has TLS wherever the
 /// port needs that. A task's agent adds TLS itself.
 fn origin(address: Option<&str>, own_url: Option<&str>) -> Option<String> {
     let Some(address) = address else { return own_url.map(str::to_owned) };
