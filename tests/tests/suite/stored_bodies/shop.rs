@@ -90,6 +90,12 @@ pub(super) struct Failures {
     pub(super) has_secret_failed: bool,
 }
 
+/// Repeats a write until it is acknowledged, because a busy machine can cause an election.
+async fn write(member: &Member, table: &str, operation: &str, request: Value) -> Result<()> {
+    let attempt = async || Table::at(&member.aws_address, table).call(operation, request.clone()).await;
+    wait::until("a write succeeds", READY_MAX, attempt).await.map(drop)
+}
+
 fn parameters(member: &Member) -> JsonClient {
     JsonClient::new(&member.aws_address, "ssm", "1.1", "AmazonSSM")
 }
@@ -133,13 +139,13 @@ impl Shop {
         if number.is_multiple_of(3) {
             item["due"] = json!({ "N": "4000000000" });
         }
-        Table::at(&member.aws_address, TABLE).call("PutItem", json!({ "Item": item })).await?;
+        write(member, TABLE, "PutItem", json!({ "Item": item })).await?;
         self.items.insert(number, item);
         Ok(())
     }
 
     pub(super) async fn delete(&mut self, member: &Member, number: u64) -> Result<()> {
-        Table::at(&member.aws_address, TABLE).call("DeleteItem", json!({ "Key": item_key(number) })).await?;
+        write(member, TABLE, "DeleteItem", json!({ "Key": item_key(number) })).await?;
         self.items.insert(number, Value::Null);
         Ok(())
     }
@@ -234,12 +240,10 @@ impl Shop {
 
 /// Makes the log longer, by 0.35 MB for each count. The first ten items also push earlier bodies to the disk, and out of its cache.
 pub(super) async fn fill(member: &Member, count: u64) -> Result<()> {
-    let mut table = Table::at(&member.aws_address, "filler");
     for number in 0..count {
         let mut item = key("filler", number % 10);
         item["data"] = json!({ "S": "~".repeat(350_000) });
-        let request = json!({ "Item": item });
-        wait::until("a write succeeds", READY_MAX, async || table.call("PutItem", request.clone()).await).await?;
+        write(member, "filler", "PutItem", json!({ "Item": item })).await?;
     }
     Ok(())
 }
