@@ -277,7 +277,14 @@ impl StateMachine for Machine {
     fn tick(&mut self) {
         let mut remedies = std::mem::take(&mut *self.repairs.remedies());
         // A peer may have applied the entries up to `after` with the body. The task that has found the remedy will try again.
-        remedies.retain(|remedy| !matches!(remedy, Remedy::GiveUp { after, .. } if *after > self.published_index));
+        remedies.retain(|remedy| match remedy {
+            Remedy::Mend(_) => true,
+            Remedy::GiveUp { row, after } => {
+                let is_current =
+                    self.state.document_row(&row.key).is_some_and(|now| now.body.place() == row.body.place());
+                is_current && *after <= self.published_index
+            }
+        });
         if !remedies.is_empty() && !self.repairs.needs_snapshot() {
             // A snapshot of the published entry may be under way already, and would lack the change.
             remedies.iter().for_each(|remedy| self.take_remedy(remedy, self.published_index + 1));
