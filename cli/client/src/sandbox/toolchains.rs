@@ -10,7 +10,7 @@ use super::repositories::{Repositories, entries};
 
 const SYSTEM: &str = "/bin /sbin /lib /lib32 /lib64 /usr/bin /usr/sbin /usr/lib /usr/lib32 /usr/lib64 /usr/libexec /usr/share \
     /usr/include /usr/local/bin /usr/local/lib /usr/local/lib64 /usr/local/libexec /usr/local/share /nix/store /gnu/store /snap \
-    /home/linuxbrew/.linuxbrew/Cellar /home/linuxbrew/.linuxbrew/lib /etc/maven";
+    /etc/maven";
 /// A job in a container runs as root, which could read the secrets in the rest of `/etc`.
 const SYSTEM_SETTINGS: &str = "/etc/ld.so.cache /etc/ld.so.preload /etc/localtime /etc/timezone /etc/os-release /etc/debian_version \
     /etc/passwd /etc/group /etc/nsswitch.conf /etc/hosts /etc/host.conf /etc/resolv.conf /etc/gai.conf /etc/services /etc/protocols \
@@ -32,7 +32,7 @@ const VARIABLES: &str = "TERRAFORM_CLI_PATH TOFU_CLI_PATH TFENV_ROOT TFENV_CONFI
     COREPACK_HOME NODE_PATH PYENV_ROOT VIRTUAL_ENV PYTHONPATH PYTHONHOME UV_PYTHON_INSTALL_DIR JAVA_HOME NUGET_PACKAGES GOROOT \
     GOMODCACHE GOENV_ROOT DOTNET_ROOT LD_LIBRARY_PATH SSL_CERT_FILE SSL_CERT_DIR";
 /// What belongs to a folder `bin`. Its other neighbours can be anything, as in `~/.cargo` or `~/.local`.
-const BESIDE_BIN: [&str; 6] = ["lib", "lib64", "libexec", "pyvenv.cfg", "version", "versions"];
+const BESIDE_BIN: [&str; 7] = ["Cellar", "lib", "lib64", "libexec", "pyvenv.cfg", "version", "versions"];
 /// A folder with one of these files is a whole installation of Go, Java, Maven, conda or pyenv.
 const INSTALLATION_MARKS: [&str; 5] = ["go.env", "lib/jvm.cfg", "bin/m2.conf", "conda-meta", "libexec/pyenv"];
 /// The links in further folders of programs aren't followed.

@@ -5,7 +5,7 @@ use anyhow::Result;
 use super::reviewer::{Reviewer, SHOWN};
 
 /// As mise does, it refuses to be a shim in a folder that the user hasn't trusted.
-const MISE: &str = "#!/bin/sh\n[ \"$1\" = which ] && echo \"TOP/home/.local/share/mise/installs/$(cat version)/$2\"\n";
+const MISE: &str = "#!/bin/sh\n[ \"$1\" = which ] && echo \"TOP/user/.local/share/mise/installs/$(cat version)/$2\"\n";
 
 #[test]
 #[ignore = "needs git, terraform"]
@@ -14,9 +14,9 @@ fn a_check_in_a_hook_leaves_the_commit_alone() -> Result<()> {
     user.write("module/outputs.tf", "output \"name\" { value = \"fetched\" }\n")?;
     user.commit("module")?;
     let call = "module \"names\" { source = \"git::file://TOP/module\" }\nlocals { seen = [module.names.name] }\n";
-    user.write("home/shop/main.tf", &format!("{call}{SHOWN}"))?;
-    user.commit("home/shop")?;
-    user.write("home/shop/.git/hooks/pre-commit", "#!/bin/sh\n\"$DRYDOCK\" check . || true\n")?;
+    user.write("user/shop/main.tf", &format!("{call}{SHOWN}"))?;
+    user.commit("user/shop")?;
+    user.write("user/shop/.git/hooks/pre-commit", "#!/bin/sh\n\"$DRYDOCK\" check . || true\n")?;
     let commit = "git worktree add -q ../feature; cd ../feature; echo >>main.tf; git commit -qam second";
     let output = user.output(&format!("{commit}; echo files: $(git ls-tree --name-only HEAD) $(git ls-files)"))?;
     assert!(output.contains("\"fetched\"") && output.contains("files: main.tf main.tf\n"), "{output}");
@@ -27,8 +27,8 @@ fn a_check_in_a_hook_leaves_the_commit_alone() -> Result<()> {
 #[ignore = "full; needs terraform"]
 fn terraform_is_found_behind_a_wrapper_and_behind_a_shim() -> Result<()> {
     let user = Reviewer::new()?;
-    user.write("home/shop/main.tf", &format!("locals {{ seen = [\"evaluated\"] }}\n{SHOWN}"))?;
-    user.write("home/shop/version", "1.5")?;
+    user.write("user/shop/main.tf", &format!("locals {{ seen = [\"evaluated\"] }}\n{SHOWN}"))?;
+    user.write("user/shop/version", "1.5")?;
     user.write("wrapper/terraform", "#!/bin/sh\necho exitcode=1 >>\"$GITHUB_OUTPUT\"; exit 1\n")?;
     user.write("bin/mise", MISE)?;
     let wrapper = r#"export TERRAFORM_CLI_PATH=${HOME%/*}/wrapper GITHUB_OUTPUT=$HOME/outputs
@@ -39,7 +39,7 @@ fn terraform_is_found_behind_a_wrapper_and_behind_a_shim() -> Result<()> {
         echo 'variable "by" { default = "nobody" }' >by.tf; sed -i 's/"evaluated"/"evaluated", var.by/' main.tf"#;
     for (setup, expected) in [(wrapper, "\"evaluated\""), (shim, "\"evaluated,mise\"")] {
         let output = user.output(&format!("{setup}\n\"$DRYDOCK\" check ."))?;
-        assert!(output.contains(expected) && !user.path("home/outputs").exists(), "{output}");
+        assert!(output.contains(expected) && !user.path("user/outputs").exists(), "{output}");
     }
     Ok(())
 }
@@ -48,9 +48,9 @@ fn terraform_is_found_behind_a_wrapper_and_behind_a_shim() -> Result<()> {
 #[ignore = "full"]
 fn a_wrapper_of_the_user_reaches_the_program_that_it_names() -> Result<()> {
     let user = Reviewer::new()?;
-    user.write("home/shop/cdk.json", r#"{"app": "true"}"#)?;
-    user.write("bin/cdk", "#!/bin/sh\nexec \"TOP/home/tools/cdk-2\" \"$@\"\n")?;
-    user.write("home/tools/cdk-2", "#!/bin/sh\necho \"reached with $1\"; exit 1\n")?;
+    user.write("user/shop/cdk.json", r#"{"app": "true"}"#)?;
+    user.write("bin/cdk", "#!/bin/sh\nexec \"TOP/user/tools/cdk-2\" \"$@\"\n")?;
+    user.write("user/tools/cdk-2", "#!/bin/sh\necho \"reached with $1\"; exit 1\n")?;
     let output = user.output("\"$DRYDOCK\" check .")?;
     assert!(output.contains("reached with synth"), "{output}");
     Ok(())
@@ -71,8 +71,8 @@ fn an_app_gets_only_the_variables_that_the_user_passes_on() -> Result<()> {
 #[ignore = "full; needs compose"]
 fn compose_gets_the_variables_that_the_users_own_files_name() -> Result<()> {
     let user = Reviewer::new()?;
-    user.write("home/shop/compose.yaml", "include: [web.yaml]\n")?;
-    user.write("home/shop/web.yaml", "services: {web: {image: 'web:${TAG}', environment: [STAGE]}}\n")?;
+    user.write("user/shop/compose.yaml", "include: [web.yaml]\n")?;
+    user.write("user/shop/web.yaml", "services: {web: {image: 'web:${TAG}', environment: [STAGE]}}\n")?;
     let output = user.output("TAG=seven STAGE=staging \"$DRYDOCK\" compose convert")?;
     assert!(output.contains("web:seven") && output.contains("staging"), "{output}");
     Ok(())

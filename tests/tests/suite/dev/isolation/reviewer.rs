@@ -12,18 +12,18 @@ use tempfile::TempDir;
 /// Terraform fails with an error that quotes the items of the list `local.seen`, with commas between them.
 pub(super) const SHOWN: &str = "output \"seen\" { value = tonumber(join(\",\", local.seen)) }\n";
 
-/// The folder has the user's `home`, with the repository `home/shop`, and `bin`, which is first in `PATH`.
+/// The folder has the home folder `user`, with the repository `user/shop`, and `bin`, which is first in `PATH`.
 pub(super) struct Reviewer(TempDir);
 
 impl Reviewer {
     pub(super) fn new() -> Result<Self> {
         let reviewer = Self(TempDir::with_prefix("check-")?);
-        reviewer.write("home/.gitconfig", "[user]\nname = test\nemail = test@example.com\n")?;
-        reviewer.write("home/.aws/credentials", "LOGIN=MARK-aws")?;
-        reviewer.write("home/.docker/config.json", r#"{"mark": "MARK-docker"}"#)?;
-        reviewer.write("home/.local/share/drydock/up/secrets.key", "MARK-key")?;
-        reviewer.write("home/other/.env", "LOGIN=MARK-project")?;
-        fs::create_dir_all(reviewer.path("home/shop/.git"))?;
+        reviewer.write("user/.gitconfig", "[user]\nname = test\nemail = test@example.com\n")?;
+        reviewer.write("user/.aws/credentials", "LOGIN=MARK-aws")?;
+        reviewer.write("user/.docker/config.json", r#"{"mark": "MARK-docker"}"#)?;
+        reviewer.write("user/.local/share/drydock/up/secrets.key", "MARK-key")?;
+        reviewer.write("user/other/.env", "LOGIN=MARK-project")?;
+        fs::create_dir_all(reviewer.path("user/shop/.git"))?;
         Ok(reviewer)
     }
 
@@ -42,7 +42,7 @@ impl Reviewer {
     /// A shell's command line in the repository, in which `$DRYDOCK` is the program.
     pub(super) fn shell(&self, line: &str) -> Result<Command> {
         let mut command = Command::new("sh");
-        command.args(["-ec", line]).current_dir(self.path("home/shop")).env_clear().env("HOME", self.path("home"));
+        command.args(["-ec", line]).current_dir(self.path("user/shop")).env_clear().env("HOME", self.path("user"));
         command.env("PATH", format!("{}:{}", self.path("bin").display(), std::env::var("PATH")?));
         command.env("DRYDOCK", drydock_tests::binary()).env("DOCKER_HOST", "unix:///nonexistent");
         command.env("DATABASE_URL", "MARK-variable").env("GITHUB_TOKEN", "MARK-token");
@@ -63,8 +63,8 @@ impl Reviewer {
 
     /// Gives the repository a CDK app that runs a script, and then fails so that its output is shown.
     pub(super) fn write_app(&self, script: &str) -> Result<()> {
-        self.write("home/shop/cdk.json", r#"{"app": "sh own.sh"}"#)?;
-        self.write("home/shop/node_modules/.bin/cdk", "#!/bin/sh\nsh app.sh\n")?;
-        self.write("home/shop/own.sh", &format!("{script}\nexit 1\n"))
+        self.write("user/shop/cdk.json", r#"{"app": "sh own.sh"}"#)?;
+        self.write("user/shop/node_modules/.bin/cdk", "#!/bin/sh\nsh app.sh\n")?;
+        self.write("user/shop/own.sh", &format!("{script}\nexit 1\n"))
     }
 }
