@@ -81,6 +81,7 @@ fn areas(data: &Path) -> Result<BTreeMap<String, Vec<Area>>> {
         let kind = match name.split(['/', '-']).next() {
             Some("blobs") => OBJECT,
             Some("raft") if name.ends_with(".raftlog") => LOG,
+            Some("raft") if name.ends_with(".rewrite") => "the log's rewritten entries",
             Some("raft") => "a spare file of the log",
             _ if name.starts_with("snapshots/snap-") => "a snapshot",
             _ => &name,
