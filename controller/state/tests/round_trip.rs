@@ -57,6 +57,8 @@ impl Filler {
                 }
                 ("SecurityGroupRule", "cidr_ipv4") => self.is_second_variant,
                 ("SecurityGroupRule", "referenced_group_id") => !self.is_second_variant,
+                ("DocumentRow", "lost") => self.is_second_variant,
+                ("DocumentRow", "body") => !self.is_second_variant,
                 _ => depth < DEPTH_MAX,
             };
             if is_wanted {
