@@ -86,6 +86,9 @@ async fn damage_on_the_only_controller_costs_only_that_item_or_page() -> Result<
         assert_eq!(shop.read(member).await?, Failures { pages: failures.pages.clone(), ..Failures::default() });
     }
     cluster.command(&["check", "dismiss", "records-lost:orders"])?.ok()?;
+    // Two voters would be a fault of their own.
+    cluster.add_controller()?.start()?;
+    cluster.ready().await?;
     await_status(&cluster, 0, &[]).await?;
     cluster.finish().await
 }
