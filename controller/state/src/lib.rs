@@ -42,7 +42,6 @@ mod id_map;
 mod index;
 mod instance_tasks;
 pub mod key;
-mod kind_name;
 pub mod local_projects;
 pub mod machines;
 mod managed_instances;
@@ -78,6 +77,7 @@ pub use apply::{
 pub use census::Census;
 pub use command::{Command, Envelope};
 pub use document::{Document, DocumentKind, Documents, Keys};
+pub use drydock_model::kind_name::KindName;
 pub use event::{Event, EventKind};
 pub use index::{ClusterCounts, TaskCounts};
 pub use key::{
@@ -85,7 +85,6 @@ pub use key::{
     LogGroupKey, LogStreamKey, Millis, ParameterKey, RevisionKey, ScalingKey, ScopeId, SecretKey, ServiceKey,
     SubnetKey, TaskId, TaskKey, TaskSetKey, TokenKey, TokenKind,
 };
-pub use kind_name::KindName;
 pub use network::WaysOut;
 pub use outcome::{Applied, Halt, Outcome};
 pub use plan::{Change, Plan};

@@ -29,9 +29,6 @@ mod task_sets;
 // What nobody outside the library sees, with the laws that stand beside it.
 #[path = "../src/id_map.rs"]
 mod id_map;
-#[path = "../src/kind_name.rs"]
-#[allow(unreachable_pub, reason = "the library exports it")]
-mod kind_name;
 #[path = "../src/addresses.rs"]
 #[allow(dead_code, unreachable_pub, reason = "of the library's own")]
 mod taken_addresses;

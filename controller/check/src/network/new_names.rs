@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use drydock_state::query::mentions;
+use drydock_model::mentions::mentions;
 use drydock_words::nearest::nearest;
 
 use super::model::Model;

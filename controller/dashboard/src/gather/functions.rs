@@ -3,10 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use drydock_model::arn::{Scope, partition};
+use drydock_model::mentions::{Mention, mentions};
 use drydock_proto::ecs::{ContainerDefinition, KeyValuePair, TaskDefinition};
+use drydock_state::query::Node;
 use drydock_state::query::catalog::Reference;
 use drydock_state::query::component::Component;
-use drydock_state::query::{Mention, Node, mentions};
 
 use super::{PageContext, Service};
 

@@ -48,7 +48,7 @@ pub use log::LOGS_PAGE_MAX;
 pub use parameter::Open;
 pub use secret::OpenSecret;
 pub use service::rollout_state;
-pub use survey::{Mention, Node, Survey, Topology, mentions};
+pub use survey::{Node, Survey, Topology};
 pub use tagged::Tagged;
 pub use task::health;
 pub(crate) use task::tags as tags_of_task;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use drydock_state::query::{Mention, mentions};
+use drydock_model::mentions::{Mention, mentions};
 use drydock_state::service_connect;
 
 use super::Requirement;

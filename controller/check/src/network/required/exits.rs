@@ -1,6 +1,6 @@
 //! URLs in a container's variables whose ports no security group of the task lets out. Wherever such a host is, the task can't reach it.
 
-use drydock_state::query::mentions;
+use drydock_model::mentions::mentions;
 
 use crate::Consequence::BrokenFeature;
 use crate::network::callees::{Callees, Viewpoint};

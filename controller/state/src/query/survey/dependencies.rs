@@ -3,12 +3,12 @@
 use drydock_model::security_group::{Protocol, Source};
 use drydock_proto::control::{RecordedDependency, RecordedSummary};
 
-use super::mentions::{Mention, mentions};
 use super::peers::{groups_of, opens};
 use super::{Survey, WARNINGS_MAX};
 use crate::query::catalog::{Entry, Reference};
 use crate::row::{RevisionRow, ServiceRow};
 use crate::service_connect::{configuration, discovery_name};
+use drydock_model::mentions::{Mention, mentions};
 
 impl Survey<'_> {
     /// Each recorded resource that a service depends on, with the first sign of that.

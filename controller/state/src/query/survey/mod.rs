@@ -2,7 +2,6 @@
 //! resource that is only recorded ([`dependencies`]), or the lack of a healthy target ([`targets`]).
 
 mod dependencies;
-mod mentions;
 mod peers;
 mod targets;
 mod topology;
@@ -17,7 +16,6 @@ use drydock_proto::control::{
     LocateRequest, LocateResponse, Location, MissingRule, SplitFileSystem, SurveyRequest, SurveyResponse,
     SurveyedService,
 };
-pub use mentions::{Mention, mentions};
 pub use topology::{Node, Topology};
 
 use super::catalog::{self, Catalog};

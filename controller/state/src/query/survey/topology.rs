@@ -7,13 +7,13 @@ use drydock_model::security_group::{Protocol, Source};
 
 use super::Survey;
 use super::dependencies::reference;
-use super::mentions::{Mention, mentions};
 use super::peers::{groups_of, opens};
 use crate::key::{Millis, ServiceKey};
 use crate::query::Query;
 use crate::query::catalog::Reference;
 use crate::query::component::{Category, Component};
 use crate::row::ServiceRow;
+use drydock_model::mentions::{Mention, mentions};
 
 /// A rule that admits a security group with more services than this says nothing about who calls.
 const GROUP_MEMBERS_MAX: usize = 8;

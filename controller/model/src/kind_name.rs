@@ -10,7 +10,7 @@ use std::sync::Arc;
 /// has neither an allocation nor a reference count.
 #[derive(Clone)]
 pub enum KindName {
-    /// A [`crate::Document::KIND`].
+    /// A name that the program declares.
     Known(&'static str),
     /// A name from a snapshot or a log entry.
     Decoded(Arc<str>),

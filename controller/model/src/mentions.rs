@@ -6,7 +6,7 @@ use drydock_proto::ecs::TaskDefinition;
 #[derive(Debug, Clone, Copy)]
 pub struct Mention<'a> {
     /// The environment variable; empty for a command or an entry point.
-    pub(super) variable: &'a str,
+    pub variable: &'a str,
     /// The word itself.
     pub word: &'a str,
 }
