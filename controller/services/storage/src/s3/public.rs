@@ -59,7 +59,7 @@ pub fn is_public_request(query: &Query<'_>, request: &Value, permission: &Permis
     };
     let by_acl = || {
         let (acl, everybody) = (stored(query, &text(&request["Bucket"]), &ACL), format!("{GROUPS}/global/AllUsers"));
-        let grants = acl["AccessControlPolicy"]["Grants"].as_array().into_iter().flatten();
+        let grants = acl["Grants"].as_array().into_iter().flatten();
         let mut public = grants.filter(|grant| grant["Grantee"]["URI"] == everybody).map(|grant| &grant["Permission"]);
         needed_grant.is_some_and(|needed| public.any(|granted| *granted == needed || *granted == "FULL_CONTROL"))
     };
