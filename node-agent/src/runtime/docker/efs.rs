@@ -1,12 +1,15 @@
 //! EFS: a file system is a folder below `docker.efs_folder`, which containers mount. Makes folders there, and removes none.
 
-use std::fs::Permissions;
+use std::ffi::OsStr;
+use std::fs::{File, Permissions};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Component, Path, PathBuf};
 
 use drydock_engine::{RuntimeError, TaskSpec};
 use drydock_proto::agent::RootCreation;
 use drydock_proto::ecs::{ContainerDefinition, EfsVolumeConfiguration, Volume};
+use rustix::fs::{AtFlags, FileType, Mode, OFlags};
+use rustix::io::Errno;
 
 use super::failed;
 
@@ -46,12 +49,23 @@ fn usable(creation: RootCreation, volume: &str, containers: &[ContainerDefinitio
 }
 
 /// Only root may give a directory away. An agent without that right leaves the directory writable by everybody.
-fn set_owner(folder: &Path, creation: Option<RootCreation>) -> std::io::Result<()> {
-    let owned = creation.filter(|owner| std::os::unix::fs::lchown(folder, Some(owner.uid), Some(owner.gid)).is_ok());
-    std::fs::set_permissions(folder, Permissions::from_mode(owned.map_or(MODE, |owner| owner.mode)))
+fn set_owner(folder: &File, creation: Option<RootCreation>) -> std::io::Result<()> {
+    let owned = creation.filter(|owner| std::os::unix::fs::fchown(folder, Some(owner.uid), Some(owner.gid)).is_ok());
+    folder.set_permissions(Permissions::from_mode(owned.map_or(MODE, |owner| owner.mode)))
 }
 
-/// Step by step, and never by a link: containers can put any into a file system.
+/// Fails for a link.
+fn open_in(parent: &File, name: &OsStr) -> std::io::Result<File> {
+    let flags = OFlags::RDONLY | OFlags::DIRECTORY | OFlags::NOFOLLOW | OFlags::CLOEXEC;
+    Ok(rustix::fs::openat(parent, name, flags, Mode::empty())?.into())
+}
+
+fn is_directory_in(parent: &File, name: &OsStr) -> std::io::Result<bool> {
+    let found = rustix::fs::statat(parent, name, AtFlags::SYMLINK_NOFOLLOW)?;
+    Ok(FileType::from_raw_mode(found.st_mode).is_dir())
+}
+
+/// Each step begins at the open directory before it, because containers can replace any part of a path by a link at any time.
 fn made(all: &Path, file_system: &str, root: &str, creation: Option<RootCreation>) -> std::io::Result<PathBuf> {
     let outside =
         || std::io::Error::other(format!("{root:?} isn't a directory within the file system {file_system:?}"));
@@ -60,21 +74,25 @@ fn made(all: &Path, file_system: &str, root: &str, creation: Option<RootCreation
     }
     std::fs::create_dir_all(all)?;
     let mut folder = std::path::absolute(all)?;
+    let mut parent = File::open(all)?;
     let mut steps = Path::new(file_system)
         .components()
         .chain(Path::new(root.trim_start_matches('/')).components())
         .enumerate()
         .peekable();
     while let Some((depth, step)) = steps.next() {
-        match step {
-            Component::Normal(name) => folder.push(name),
-            _ => return Err(outside()),
+        let Component::Normal(name) = step else { return Err(outside()) };
+        let is_last = steps.peek().is_none();
+        folder.push(name);
+        match rustix::fs::mkdirat(&parent, name, Mode::RWXU) {
+            Ok(()) => set_owner(&open_in(&parent, name)?, creation.filter(|_| depth > 0 && is_last))?,
+            Err(Errno::EXIST) if is_directory_in(&parent, name)? => {}
+            Err(Errno::EXIST) => return Err(outside()),
+            Err(error) => return Err(error.into()),
         }
-        match std::fs::create_dir(&folder) {
-            Ok(()) => set_owner(&folder, creation.filter(|_| depth > 0 && steps.peek().is_none()))?,
-            Err(error) if error.kind() != std::io::ErrorKind::AlreadyExists => return Err(error),
-            Err(_) if !folder.symlink_metadata()?.is_dir() => return Err(outside()),
-            Err(_) => {}
+        // The agent may have no right to read the last one.
+        if !is_last {
+            parent = open_in(&parent, name)?;
         }
     }
     Ok(folder)
