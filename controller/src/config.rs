@@ -10,13 +10,16 @@ pub use drydock_controller_hooks::host::settings::{BootstrapSettings, ConfigErro
 pub use drydock_controller_hooks::host::vault::{VaultError, make_secrets_key};
 pub use drydock_controller_hooks::traces::config::{TraceSettings, collector_url};
 use drydock_model::browsers::PublicNames;
+use drydock_wire::keys::Keys;
+pub use drydock_wire::keys::KeysError;
 use drydock_words::defaults::{DEFAULT_ACCOUNT, DEFAULT_REGION};
 use http::Uri;
 use serde::{Deserialize, Serialize};
 
 use crate::limits::{MEMBERS_INITIAL_MAX, NAME_BYTES_MAX};
-use crate::ports::aws::keys::Keys;
-pub use crate::ports::aws::keys::KeysError;
+
+/// The end of the name of an empty file beside a key for secrets. It says that a backup needs that key.
+pub const KEY_HAS_BACKUPS: &str = "has-backups";
 
 /// Everything that a controller is told at its start.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

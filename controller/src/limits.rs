@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 pub use drydock_controller_hooks::limits::*;
+pub use drydock_wire::limits::*;
 
 // --- Configuration ---------------------------------------------------------------------------------------------
 
@@ -371,16 +372,6 @@ pub const FALLBACK_ANSWER_MAX: Duration = Duration::from_mins(15);
 /// Bytes of a body that is handed on, of which only what is under way is held: S3's largest object in one request, with the
 /// signatures of its parts. A longer one is refused or cut off.
 pub const FALLBACK_BODY_BYTES_MAX: u64 = 6 * 1024 * 1024 * 1024;
-/// Bytes of a file of keys. A larger one is refused at the start.
-pub const AWS_KEYS_FILE_BYTES_MAX: u64 = 1024 * 1024;
-/// Characters of an IAM user's name (IAM's own bound), which is that of a profile in a file of keys. A longer one is refused
-/// at the start.
-pub const IAM_USER_NAME_CHARS_MAX: usize = 64;
-/// How far a signature's time may be from the controller's, in either direction. Beyond, the request is refused with
-/// `InvalidSignatureException`.
-pub const AWS_SIGNATURE_SKEW_MAX: Duration = Duration::from_secs(5 * 60);
-/// Regions whose token buckets aren't full, with `aws: { throttling: true }`. A request for one more is throttled until one is.
-pub const AWS_THROTTLED_REGIONS_MAX: usize = 1_000;
 /// Open pages of the dashboard that one controller keeps current. One more is told so, and tries again.
 pub const DASHBOARD_STREAMS_MAX: usize = 32;
 /// Least time between two renderings of an open page.

@@ -5,8 +5,8 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use drydock_engine::Millis;
+use drydock_programs::Purpose;
 use serde_json::{Value, json};
-use tokio::process::Command;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
@@ -40,7 +40,7 @@ impl Drift {
 
 /// `None` where there is no chronyc, or no answer.
 async fn tracking() -> Option<String> {
-    let mut command = Command::new("chronyc");
+    let mut command = drydock_programs::async_command("chronyc", Purpose::System);
     command.args(["-c", "tracking"]).stdin(Stdio::null()).kill_on_drop(true);
     let output = tokio::time::timeout(ANSWER_MAX, command.output()).await.ok()?.ok()?;
     String::from_utf8(output.stdout).ok()

@@ -10,6 +10,8 @@ use std::net::{Ipv4Addr, TcpListener};
 use std::path::Path;
 use std::process::{Command, Stdio};
 
+use drydock_programs::Purpose;
+
 use crate::namespace::within;
 use crate::netfilter::{self, Chain, Match, Rule, Table, Verdict};
 use crate::netlink::{self, Bytes, CREATE, REPLACE};
@@ -81,7 +83,7 @@ fn by_iptables() -> io::Result<()> {
 fn program(name: &str) -> Command {
     const FOLDERS: [&str; 4] = ["/usr/sbin", "/sbin", "/usr/local/sbin", "/usr/bin"];
     let mut paths = FOLDERS.iter().map(|folder| Path::new(folder).join(name));
-    Command::new(paths.find(|path| path.exists()).unwrap_or_else(|| name.into()))
+    drydock_programs::command(paths.find(|path| path.exists()).unwrap_or_else(|| name.into()), Purpose::System)
 }
 
 /// Runs a program of this thread's namespace; its first line of complaint is the error.

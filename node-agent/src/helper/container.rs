@@ -10,6 +10,7 @@ use bollard::models::{ContainerCreateBody, HostConfig, Mount, MountType};
 use bollard::query_parameters::{
     CreateContainerOptionsBuilder, ListContainersOptionsBuilder, RemoveContainerOptionsBuilder,
 };
+use drydock_programs::Purpose;
 use futures_util::TryStreamExt as _;
 
 use crate::identity::random_hex;
@@ -133,7 +134,7 @@ async fn on_machine(docker: &Docker, program: &Path, folder: &Path) -> io::Resul
 /// # Errors
 /// This program can't be run.
 pub async fn shared_libraries() -> io::Result<Vec<PathBuf>> {
-    let mut command = tokio::process::Command::new("/proc/self/exe");
+    let mut command = drydock_programs::async_command("/proc/self/exe", Purpose::Own);
     command.arg("version").env("LD_TRACE_LOADED_OBJECTS", "1").stdin(std::process::Stdio::null());
     Ok(parse_libraries(&String::from_utf8_lossy(&command.output().await?.stdout)))
 }

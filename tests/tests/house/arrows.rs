@@ -24,8 +24,6 @@ const SERVERS: &[&str] = &["drydock-controller", "drydock-node-agent", "drydock-
 
 /// A larger crate takes too long to rebuild, and usually has several jobs.
 const CRATE_LINES_MAX: usize = 30_000;
-/// The crates that have outgrown that limit, each with a bound that keeps it from growing until it is split.
-const OVERSIZED: [(&str, usize); 2] = [("controller", 32_400), ("controller/state", 30_100)];
 
 /// Stands for every service crate in `controller/services`. A service depends on no other service: it calls them by name.
 const SERVICE: &str = "a service";
@@ -203,15 +201,17 @@ const TABLE: &[Row] = &[
         others: None,
         never: &["bollard", "clap"],
     },
+    Row { krate: "drydock-wire", ours: &["drydock-kit", "drydock-reconcile"], others: None, never: OUTSIDE },
+    Row { krate: "drydock-programs", ours: &[], others: Some(&["tokio"]), never: OUTSIDE },
     Row {
         krate: "drydock-controller",
-        ours: &["drydock-bodies", "drydock-controller-hooks"],
+        ours: &["drydock-bodies", "drydock-controller-hooks", "drydock-programs", "drydock-wire"],
         others: None,
         never: &["bollard", "clap"],
     },
     Row {
         krate: "drydock-node-agent",
-        ours: &["drydock-engine", "drydock-edge", "drydock-resolver", "drydock-yaml"],
+        ours: &["drydock-engine", "drydock-edge", "drydock-programs", "drydock-resolver", "drydock-yaml"],
         others: None,
         never: &["raft", "raft-engine", "clap"],
     },
@@ -261,7 +261,12 @@ const TABLE: &[Row] = &[
         others: Some(&["http", "prost", "serde", "serde_json", "tempfile"]),
         never: &["bollard", "clap"],
     },
-    Row { krate: "drydock-client", ours: &[SERVICE, "drydock-tls", "drydock-words"], others: None, never: SERVERS },
+    Row {
+        krate: "drydock-client",
+        ours: &[SERVICE, "drydock-programs", "drydock-tls", "drydock-words"],
+        others: None,
+        never: SERVERS,
+    },
     Row { krate: "drydock-project", ours: &["drydock-client"], others: None, never: SERVERS },
     Row {
         krate: "drydock-rehearsal",
@@ -425,11 +430,14 @@ fn what_a_crate_never_knows_is_out_of_its_reach() {
 }
 
 #[test]
-fn the_controller_and_the_agent_meet_only_in_proto_policy_model_tls_and_yaml() {
+fn the_controller_and_the_agent_meet_only_in_the_shared_crates() {
     let controller = allowed("drydock-controller");
     let agent = allowed("drydock-node-agent");
     let both: Vec<_> = controller.intersection(&agent).copied().collect();
-    assert_eq!(both, ["drydock-model", "drydock-policy", "drydock-proto", "drydock-tls", "drydock-yaml"]);
+    assert_eq!(
+        both,
+        ["drydock-model", "drydock-policy", "drydock-programs", "drydock-proto", "drydock-tls", "drydock-yaml"]
+    );
 }
 
 #[test]
@@ -481,7 +489,6 @@ fn no_crate_is_too_large() {
         }
     }
     assert!(lines.contains_key("controller"));
-    let oversized = BTreeMap::from(OVERSIZED);
-    lines.retain(|folder, count| *count > *oversized.get(folder.as_str()).unwrap_or(&CRATE_LINES_MAX));
+    lines.retain(|_, count| *count > CRATE_LINES_MAX);
     assert!(lines.is_empty(), "split these crates along their jobs: {lines:?}");
 }

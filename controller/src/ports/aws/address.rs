@@ -5,10 +5,11 @@ use std::borrow::Cow;
 use axum::http::{HeaderMap, Method, Uri, header};
 use axum::response::Response;
 use drydock_protocols::{Model, NO_WIRE, Protocol, action};
+use drydock_wire::scope;
 
 use super::failure::Failure;
+use super::queues;
 use super::services::{self, Service};
-use super::{queues, scope};
 use crate::metrics::UNKNOWN;
 
 /// Of one request.

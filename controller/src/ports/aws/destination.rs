@@ -2,9 +2,10 @@
 //! Drydock has it answers itself, also where it lacks the operation. Decides that, and nothing else.
 
 use axum::http::{HeaderMap, Uri, header};
+use drydock_wire::scope;
 
 use super::services::Service;
-use super::{address, scope, services};
+use super::{address, services};
 
 /// Characters of a service's name that are repeated.
 const NAME_CHARS_MAX: usize = 64;

@@ -9,11 +9,11 @@ use drydock_model::error::Origin::{self, Aws, Gap, Machine};
 use drydock_model::error::{AwsError, ErrorFields, ExceptionName, ORIGIN_HEADER};
 use drydock_protocols::{Malformed, Model, NO_WIRE, Protocol};
 use drydock_requests::entrance::Rejection;
+use drydock_wire::signature::Refused;
 use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use serde_json::{Map, Value};
 
 use super::passage::Interrupted;
-use super::signature::Refused;
 
 /// Names the member whose value can't be read: AWS's texts don't.
 const MEMBER_HEADER: &str = "x-drydock-member";

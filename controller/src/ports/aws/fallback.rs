@@ -10,13 +10,13 @@ use axum::middleware::Next;
 use axum::response::Response;
 use drydock_controller_hooks::host::settings::ConfigError;
 use drydock_protocols::{NO_WIRE, Protocol};
+use drydock_wire::signature::Payload;
 use tokio::time::Instant;
 
 use super::destination::{Destination, can_be_handed_on};
 use super::failure::{Failure, with_id};
 use super::other_cloud::OtherCloud;
 use super::passage::{Interrupted, Upload};
-use super::signature::Payload;
 use super::{Port, address, body_of, request_id, services};
 use crate::config::AwsPort;
 use crate::metrics::{Face, UNKNOWN};

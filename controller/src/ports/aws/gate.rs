@@ -15,14 +15,14 @@ use drydock_proto::ecs::ListAccountSettingsRequest;
 use drydock_requests::Request;
 use drydock_state::State;
 use drydock_tls::TASK_TOKEN_PREFIX;
+use drydock_wire::keys::{Keys, KeysError};
+use drydock_wire::scope;
+use drydock_wire::signature::{Payload, Received, Refused, verify};
+use drydock_wire::throttle::{Buckets, Micros, Quota, fargate_wants};
 
 use super::client::CallingTask;
 use super::failure::Failure;
-use super::keys::{Keys, KeysError};
-use super::scope;
-use super::signature::{Payload, Received, Refused, verify};
 use super::streams::header;
-use super::throttle::{Buckets, Micros, Quota, fargate_wants};
 use crate::access::task_roles;
 use crate::config::AwsPort;
 use crate::core::Core;

@@ -6,9 +6,9 @@ use axum::response::{IntoResponse as _, Response};
 use drydock_controller_hooks::traces::intake::{self, Encoding};
 use drydock_kit::authorization::Permission;
 use drydock_protocols::Protocol;
+use drydock_wire::signature::Payload;
 
 use super::failure::Failure;
-use super::signature::Payload;
 use super::{Port, body_of, decompressed, streams};
 
 pub(super) const PATH: &str = "/v1/traces";

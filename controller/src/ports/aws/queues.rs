@@ -5,9 +5,9 @@ use axum::response::Response;
 use drydock_kit::Origin::Aws;
 use drydock_kit::refused;
 use drydock_protocols::{Model, Protocol};
+use drydock_wire::scope;
 
 use super::failure::Failure;
-use super::scope;
 use super::streams::header;
 
 pub(super) const SQS: &str = "sqs";

@@ -9,10 +9,10 @@ use axum::http::request::Parts;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use drydock_kit::authorization::Permission;
+use drydock_wire::signature::Payload;
 use serde_json::json;
 
 use super::failure::{Failure, with_id};
-use super::signature::Payload;
 use super::{Port, body_of, request_id, services};
 
 /// The routes.

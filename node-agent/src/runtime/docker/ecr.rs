@@ -4,8 +4,8 @@
 use bollard::auth::DockerCredentials;
 use drydock_engine::{ContainerSpec, FailureKind, RuntimeError};
 use drydock_model::registry::is_ecr;
+use drydock_programs::Purpose;
 use serde_json::Value;
-use tokio::process::Command;
 
 use super::DockerRuntime;
 use super::login::{Refusal, announce, ask};
@@ -28,7 +28,7 @@ pub(super) async fn login(
     if !is_ecr(registry) {
         return Ok(None);
     }
-    let mut command = Command::new(&runtime.settings.ecr_login);
+    let mut command = drydock_programs::async_command(&runtime.settings.ecr_login, Purpose::Docker);
     // Where nothing is configured it looks for credentials where AWS's tools do, as on an instance with a role.
     let role = marks::execution_role(&spec.task).filter(|_| runtime.credentials.file.is_some());
     if role.is_none() && spec.task.assigned.withholds_registry_logins {

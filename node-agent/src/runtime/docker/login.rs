@@ -12,6 +12,7 @@ use base64::engine::general_purpose::STANDARD;
 use bollard::auth::DockerCredentials;
 use drydock_engine::ContainerSpec;
 use drydock_model::registry;
+use drydock_programs::Purpose;
 use drydock_proto::agent::observation::Fact;
 use drydock_proto::control::RegistryLogin;
 use serde::Deserialize;
@@ -172,7 +173,7 @@ impl Config {
         let helper = self.cred_helpers.iter().find(|(name, _)| self::host(name) == host).map(|(_, helper)| helper);
         if let Some(helper) = helper.or(self.creds_store.as_ref()).filter(|helper| !helper.is_empty()) {
             let program = format!("docker-credential-{helper}");
-            return match ask(Command::new(&program), asked).await {
+            return match ask(drydock_programs::async_command(&program, Purpose::Docker), asked).await {
                 Ok(login) => Ok(Some(login)),
                 Err(Refusal::Missing) => Err(format!("{program} isn't installed")),
                 Err(Refusal::Told(text)) if text.contains(UNKNOWN) => Ok(None),

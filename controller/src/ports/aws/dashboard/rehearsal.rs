@@ -5,7 +5,7 @@ use std::process::Stdio;
 use std::sync::Arc;
 
 use drydock_dashboard::Refusal;
-use tokio::process::Command;
+use drydock_programs::Purpose;
 use tokio::sync::Semaphore;
 
 use crate::core::Core;
@@ -26,7 +26,7 @@ pub(super) async fn report(core: &Arc<Core>, arguments: &[String]) -> Result<Vec
         .map_err(|_| unavailable("Another rehearsal is running. Try again in a moment."))?;
     let endpoint = core.directory.now().by_id.get(&core.me).map(|me| me.api_address.clone()).unwrap_or_default();
     let folder = tempfile::tempdir().map_err(failed)?;
-    let mut command = Command::new(std::env::current_exe().map_err(failed)?);
+    let mut command = drydock_programs::async_command(std::env::current_exe().map_err(failed)?, Purpose::Own);
     command.args(arguments).args(["--endpoint", &endpoint, "--report=report.html"]).current_dir(&folder);
     command.env("DRYDOCK_CREDENTIALS", if core.is_closed() { core.access.folder.as_os_str() } else { "".as_ref() });
     let child = command

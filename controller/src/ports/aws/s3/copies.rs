@@ -5,13 +5,13 @@ use std::pin::pin;
 
 use drydock_controller_hooks::storage::buckets::{invalid_argument, precondition_failed};
 use drydock_model::error::Origin;
+use drydock_wire::s3::checksum::{DEFAULT_ALGORITHM, checksums};
 use futures_util::TryStreamExt as _;
 use percent_encoding::percent_decode_str;
 use serde_json::{Value, json};
 
 use super::super::failure::Failure;
 use super::super::streams::{self, parameter};
-use super::checksum::{DEFAULT_ALGORITHM, checksums};
 use super::objects::{blobs, came_in_parts, keep, tolerate, unchanged_by};
 use super::payload::Payload;
 use super::{Call, refused};

@@ -6,11 +6,12 @@ use drydock_kit::Query;
 use drydock_model::error::ExceptionName;
 use drydock_protocols::{Misfit, Model};
 use drydock_requests::entrance::Rejection;
+use drydock_wire::s3::metadata;
 use serde_json::{Map, Value, json};
 
 use super::super::failure::Failure;
 use super::super::streams::header;
-use super::{Call, Port, metadata};
+use super::{Call, Port};
 
 /// The query without the numbers that are empty, which S3 treats as absent.
 pub(super) fn query(sent: &str) -> String {

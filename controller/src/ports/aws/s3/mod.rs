@@ -2,7 +2,6 @@
 //! bytes of objects are taken ([`payload`]) and given ([`objects`]), and buckets are found in the names of hosts ([`route`]).
 //! S3 Control shares its signing name, so its requests arrive here too ([`control`]).
 
-mod checksum;
 mod control;
 mod copies;
 mod cors;
@@ -10,7 +9,6 @@ mod fields;
 mod form_data;
 mod form_policy;
 mod forms;
-mod metadata;
 mod multipart;
 mod objects;
 mod pages;
@@ -34,6 +32,7 @@ use drydock_kit::Query;
 use drydock_kit::authorization::Permission;
 use drydock_model::error::{AwsError, ExceptionName};
 use drydock_protocols::{Answer, Model, Protocol, Sent};
+use drydock_wire::signature::Payload;
 pub(super) use route::{is_form, is_link};
 use serde_json::{Value, json};
 use tokio::time::Instant;
@@ -41,7 +40,6 @@ use tokio::time::Instant;
 use super::failure::Failure;
 use super::passage::{Interrupted, Upload};
 use super::services::{self, Service};
-use super::signature::Payload;
 use super::{Port, body_of, recorded, rendered, request_id, streams};
 use crate::metrics::{Face, UNKNOWN};
 

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 
 use drydock_controller_hooks::storage::buckets::invalid_part;
 use drydock_model::error::Origin::Aws;
+use drydock_wire::s3::checksum::{DEFAULT_ALGORITHM, checksums, composite, full_object};
 use serde_json::{Value, json};
 
 use super::super::failure::Failure;
-use super::checksum::{DEFAULT_ALGORITHM, checksums, composite, full_object};
 use super::objects::{invalid_request, tolerate};
 use super::payload::{Payload, etag_of_parts};
 use super::{Call, refused};

@@ -12,6 +12,7 @@ use drydock_controller_hooks::storage::buckets::{TRANSFER, invalid_argument, pre
 use drydock_kit::AwsError;
 use drydock_kit::Origin::Aws;
 use drydock_kit::blobs::{BLOB_BYTES_MAX, Blob};
+use drydock_wire::s3::checksum::{DEFAULT_ALGORITHM, checksums};
 use futures_util::{Stream, StreamExt as _, TryStreamExt as _};
 use serde::Deserialize as _;
 use serde_json::{Value, json};
@@ -19,7 +20,6 @@ use serde_json::{Value, json};
 use super::super::failure::Failure;
 use super::super::passage::{Interrupted, Upload};
 use super::super::streams::{self, content_range, header};
-use super::checksum::{DEFAULT_ALGORITHM, checksums};
 use super::payload::Payload;
 use super::{Call, fields, multipart, refused};
 

@@ -8,13 +8,13 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use drydock_kit::hex;
+use drydock_wire::s3::checksum::Sum;
 use md5::Md5;
 use serde_json::{Map, Value, json};
 use sha2::Digest as _;
 
 use super::super::failure::Failure;
 use super::super::streams::header;
-use super::checksum::Sum;
 use super::{SIGNED, refused};
 
 /// What the names of checksums begin with in headers and trailers.

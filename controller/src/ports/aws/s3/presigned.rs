@@ -13,14 +13,15 @@ use drydock_controller_hooks::host::caller::Caller;
 use drydock_controller_hooks::storage::buckets::PRESIGNED_URL;
 use drydock_kit::Origin::Aws;
 use drydock_kit::{AwsError, Millis, hex, refused, timestamp};
+use drydock_wire::{scope, signature};
 use hmac::{Hmac, KeyInit as _, Mac as _};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, percent_encode, utf8_percent_encode};
 use sha1::Sha1;
 use sha2::{Digest as _, Sha256};
 
+use super::super::Port;
 use super::super::failure::Failure;
 use super::super::streams::header;
-use super::super::{Port, scope, signature};
 use super::{S3, SIGNED, route};
 use crate::limits::AWS_SIGNATURE_SKEW_MAX;
 

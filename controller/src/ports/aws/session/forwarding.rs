@@ -7,14 +7,14 @@ use bytes::BytesMut;
 use drydock_proto::control::exec_input::Item as In;
 use drydock_proto::control::exec_output::Item as Out;
 use drydock_proto::control::{EndOfInput, ExecInput, ExecTarget};
+use drydock_wire::session::channel::ClientMessage;
+use drydock_wire::session::frames::{Command, Frame};
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, interval};
 use tokio_stream::StreamMap;
 use tokio_stream::wrappers::ReceiverStream;
 
-use super::channel::ClientMessage;
-use super::frames::{Command, Frame};
 use super::{Keys, OpenSession};
 use crate::control::execs::Outputs;
 use crate::core::Core;

@@ -1,11 +1,8 @@
 //! ECS Exec for AWS's clients: ExecuteCommand or StartSession gives a session, `session-manager-plugin` comes with its token over a
 //! WebSocket, and the two ends speak Session Manager's data channel. What runs the command is the same as for `drydock exec`.
 
-mod channel;
 mod forwarding;
-mod frames;
 mod listing;
-mod message;
 mod systems_manager;
 pub(crate) mod tickets;
 
@@ -21,7 +18,6 @@ use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
-use channel::{Channel, ClientMessage, SessionType, Stamp};
 use drydock_controller_hooks::host::caller::Caller;
 use drydock_controller_hooks::host::errors::ApiError;
 use drydock_model::arn::short_name;
@@ -33,6 +29,7 @@ use drydock_proto::control::exec_output::Item as Out;
 use drydock_proto::control::{ExecCommand, ExecInput, ExecTarget, TerminalSize};
 use drydock_proto::ecs::{ExecuteCommandRequest, ExecuteCommandResponse, Session};
 use drydock_state::query::{ExecPlace, Query};
+use drydock_wire::session::channel::{Channel, ClientMessage, SessionType, Stamp};
 use futures_sink::Sink as _;
 use futures_util::{Stream as _, StreamExt as _};
 use hyper_util::rt::TokioIo;

@@ -15,8 +15,8 @@ use drydock_proto::ssm::{
 };
 use drydock_services::SessionTarget;
 use drydock_state::query::{ExecPlace, Query};
+use drydock_wire::session::channel::SessionType;
 
-use super::channel::SessionType;
 use super::listing::{self, Listing};
 use crate::core::Core;
 

@@ -8,9 +8,9 @@ use ctutils::CtEq as _;
 use drydock_proto::control::ExecTarget;
 use drydock_proto::ecs::Session;
 use drydock_proto::ssm::SessionStatus;
+use drydock_wire::session::channel::SessionType;
 use tokio::sync::Notify;
 
-use super::channel::SessionType;
 use super::listing::{ActiveSession, Listing};
 use crate::access::grant::Grant;
 use crate::control::execs::session_id;

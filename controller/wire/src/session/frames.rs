@@ -6,28 +6,38 @@ const VERSION: u8 = 1;
 /// The version, the command, the length of the data, and the id of the connection. Numbers are little-endian.
 const HEADER_BYTES: usize = 8;
 
+/// What a frame does to its connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Command {
+pub enum Command {
+    /// Begins it.
     Open = 0,
+    /// Ends it.
     Close = 1,
+    /// Carries its bytes.
     Data = 2,
+    /// Nothing.
     KeepAlive = 3,
 }
 
+/// A unit of the multiplexed stream.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Frame {
-    pub(super) command: Command,
-    pub(super) connection: u32,
-    pub(super) data: Vec<u8>,
+pub struct Frame {
+    /// What it does.
+    pub command: Command,
+    /// The number that the plugin has given the connection.
+    pub connection: u32,
+    /// Empty unless the command is [`Command::Data`].
+    pub data: Vec<u8>,
 }
 
 impl Frame {
-    pub(super) fn signal(command: Command, connection: u32) -> Self {
+    /// A frame without data.
+    pub fn signal(command: Command, connection: u32) -> Self {
         Self { command, connection, data: Vec::new() }
     }
 
     /// Data that exceeds one frame is sent in several.
-    pub(super) fn encode(&self) -> Vec<u8> {
+    pub fn encode(&self) -> Vec<u8> {
         let mut bytes = Vec::new();
         let mut rest = self.data.as_slice();
         while bytes.is_empty() || !rest.is_empty() {
@@ -42,7 +52,7 @@ impl Frame {
     }
 
     /// Removes the first frame from a buffer, if that frame is complete.
-    pub(super) fn decode(buffer: &mut BytesMut) -> Result<Option<Self>, &'static str> {
+    pub fn decode(buffer: &mut BytesMut) -> Result<Option<Self>, &'static str> {
         let Some(mut header) = buffer.get(..HEADER_BYTES) else { return Ok(None) };
         let command = match (header.get_u8(), header.get_u8()) {
             (VERSION, 0) => Command::Open,

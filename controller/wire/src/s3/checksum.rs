@@ -11,34 +11,44 @@ use sha2::{Digest as _, Sha256, Sha512};
 use twox_hash::{XxHash3_64, XxHash3_128, XxHash64};
 
 /// S3 computes this checksum for an object whose writer names none.
-pub(super) const DEFAULT_ALGORITHM: &str = "CRC64NVME";
+pub const DEFAULT_ALGORITHM: &str = "CRC64NVME";
 
 static CRC64: Crc<u64, Table<16>> = Crc::<u64, Table<16>>::new(&CRC_64_NVME);
 
 /// The checksums among some fields, by their algorithms.
-pub(super) fn checksums(fields: &Value) -> impl Iterator<Item = (&str, &str)> {
+pub fn checksums(fields: &Value) -> impl Iterator<Item = (&str, &str)> {
     let all = fields.as_object().into_iter().flatten();
     let named = all.filter_map(|(name, sum)| Some((name.strip_prefix("Checksum")?, sum.as_str()?)));
     named.filter(|(name, _)| !matches!(*name, "Type" | "Algorithm"))
 }
 
 /// A checksum so far.
-pub(super) enum Sum {
+pub enum Sum {
+    /// `CRC32`.
     Crc32(crc32fast::Hasher),
+    /// `CRC32C`.
     Crc32c(u32),
+    /// `CRC64NVME`.
     Crc64(crc::Digest<'static, u64, Table<16>>),
+    /// `SHA1`.
     Sha1(sha1_smol::Sha1),
+    /// `SHA256`.
     Sha256(Sha256),
+    /// `SHA512`.
     Sha512(Sha512),
+    /// `MD5`.
     Md5(Md5),
+    /// `XXHASH64`.
     XxHash64(XxHash64),
+    /// `XXHASH3`.
     XxHash3(Box<XxHash3_64>),
+    /// `XXHASH128`.
     XxHash128(Box<XxHash3_128>),
 }
 
 impl Sum {
     /// By the name of its algorithm, in lower case.
-    pub(super) fn called(name: &str) -> Option<Self> {
+    pub fn called(name: &str) -> Option<Self> {
         Some(match name {
             "crc32" => Self::Crc32(crc32fast::Hasher::new()),
             "crc32c" => Self::Crc32c(0),
@@ -54,7 +64,8 @@ impl Sum {
         })
     }
 
-    pub(super) fn add(&mut self, bytes: &[u8]) {
+    /// Takes the next bytes.
+    pub fn add(&mut self, bytes: &[u8]) {
         match self {
             Self::Crc32(sum) => sum.update(bytes),
             Self::Crc32c(sum) => *sum = crc32c::crc32c_append(*sum, bytes),
@@ -70,7 +81,7 @@ impl Sum {
     }
 
     /// As S3 writes it.
-    pub(super) fn text(self) -> String {
+    pub fn text(self) -> String {
         match self {
             Self::Crc32(sum) => STANDARD.encode(sum.finalize().to_be_bytes()),
             Self::Crc32c(sum) => STANDARD.encode(sum.to_be_bytes()),
@@ -87,7 +98,7 @@ impl Sum {
 }
 
 /// The checksum of the parts' checksums, without the number of parts that S3 appends.
-pub(super) fn composite(algorithm: &str, parts: &[(&str, u64)]) -> Option<String> {
+pub fn composite(algorithm: &str, parts: &[(&str, u64)]) -> Option<String> {
     let mut sum = Sum::called(algorithm)?;
     for (part, _) in parts {
         sum.add(&STANDARD.decode(part).ok()?);
@@ -96,7 +107,7 @@ pub(super) fn composite(algorithm: &str, parts: &[(&str, u64)]) -> Option<String
 }
 
 /// The CRC of a whole object, from the CRC and the size of each part. `None` if the algorithm isn't a CRC.
-pub(super) fn full_object(algorithm: &str, parts: &[(&str, u64)]) -> Option<String> {
+pub fn full_object(algorithm: &str, parts: &[(&str, u64)]) -> Option<String> {
     let (bytes, polynomial): (usize, u64) = match algorithm {
         "crc32" => (4, 0xEDB8_8320),
         "crc32c" => (4, 0x82F6_3B78),

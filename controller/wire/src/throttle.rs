@@ -14,21 +14,21 @@ use drydock_state::State;
 use crate::limits::AWS_THROTTLED_REGIONS_MAX;
 
 /// Microseconds since anything that doesn't change.
-pub(super) type Micros = u64;
+pub type Micros = u64;
 /// Parts of a token: with a rate of one token a second, one part comes in every microsecond.
 const PARTS: u64 = 1_000_000;
 
 /// One bucket's size.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Quota {
+pub struct Quota {
     /// AWS's name of the group.
-    pub(super) group: &'static str,
+    pub group: &'static str,
     /// Tokens of a full bucket.
-    pub(super) burst: u64,
+    pub burst: u64,
     /// Tokens that come in, a second.
-    pub(super) rate: u64,
+    pub rate: u64,
     /// Whose calls take one token each.
-    pub(super) operations: &'static [&'static str],
+    pub operations: &'static [&'static str],
 }
 
 impl Quota {
@@ -37,7 +37,7 @@ impl Quota {
     }
 
     /// That of an operation; `None` where ECS has no such operation.
-    pub(super) fn of(operation: &str) -> Option<&'static Self> {
+    pub fn of(operation: &str) -> Option<&'static Self> {
         QUOTAS.iter().find(|quota| quota.operations.contains(&operation))
     }
 }
@@ -138,7 +138,7 @@ static FARGATE_SPOT_TASKS: Quota = Quota::new("Fargate Spot tasks", 100, 20, &[]
 
 /// All buckets of a controller. A full one isn't kept.
 #[derive(Debug, Default)]
-pub(super) struct Buckets(BTreeMap<String, BTreeMap<&'static str, Bucket>>);
+pub struct Buckets(BTreeMap<String, BTreeMap<&'static str, Bucket>>);
 
 /// One that isn't full.
 #[derive(Debug, Clone, Copy)]
@@ -159,7 +159,7 @@ impl Bucket {
 impl Buckets {
     /// Takes so many tokens of each bucket, or none of any. `false`: one hasn't as many; or this region has no bucket yet and
     /// there are [`AWS_THROTTLED_REGIONS_MAX`] others that aren't full.
-    pub(super) fn take(&mut self, region: &str, wants: &[(&'static Quota, u64)], now: Micros) -> bool {
+    pub fn take(&mut self, region: &str, wants: &[(&'static Quota, u64)], now: Micros) -> bool {
         if !self.0.contains_key(region) && self.0.len() >= AWS_THROTTLED_REGIONS_MAX {
             self.forget_full(now);
             if self.0.len() >= AWS_THROTTLED_REGIONS_MAX {
@@ -192,7 +192,7 @@ impl Buckets {
 
 /// What a RunTask takes of Fargate's buckets: a call, and a token for each task, whether or not it finds a place; nothing where
 /// it isn't for Fargate.
-pub(super) fn fargate_wants(state: &State, scope: &Scope, request: &RunTaskRequest) -> Vec<(&'static Quota, u64)> {
+pub fn fargate_wants(state: &State, scope: &Scope, request: &RunTaskRequest) -> Vec<(&'static Quota, u64)> {
     let cluster = short_name(request.cluster.as_deref().filter(|name| !name.is_empty()).unwrap_or("default"));
     let cluster = state.scope_id(scope).and_then(|scope| state.cluster_by_name(scope, cluster));
     let Some(cluster) = cluster.filter(|row| row.status == ClusterStatus::Active) else { return Vec::new() };

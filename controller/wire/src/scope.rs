@@ -1,27 +1,31 @@
 //! The credential scope that every signed request carries (`Credential=AKID/20261126/us-east-1/ecs/aws4_request`): its third
 //! part is the region that the request is about, whether or not its signature is verified.
 
-use axum::http::{HeaderMap, Uri};
 use drydock_model::arn::{Scope, is_region_name};
+use http::{HeaderMap, Uri};
 
 use super::signature::Refused;
 
 /// A credential, taken apart.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Credential<'a> {
+pub struct Credential<'a> {
     /// May have slashes of its own.
-    pub(super) key_id: &'a str,
-    pub(super) date: &'a str,
-    pub(super) region: &'a str,
-    pub(super) service: &'a str,
-    pub(super) terminator: &'a str,
+    pub key_id: &'a str,
+    /// The day of the signature, such as `20261126`.
+    pub date: &'a str,
+    /// The region.
+    pub region: &'a str,
+    /// The service's signing name.
+    pub service: &'a str,
+    /// It must be `aws4_request`.
+    pub terminator: &'a str,
 }
 
 /// Takes a credential apart.
 ///
 /// # Errors
 /// It has fewer than five parts, or none of its parts can be a region.
-pub(super) fn credential(text: &str) -> Result<Credential<'_>, Refused> {
+pub fn credential(text: &str) -> Result<Credential<'_>, Refused> {
     let wrong = || {
         Refused::Incomplete(format!(
             "Credential must have exactly 5 slash-delimited elements, e.g. keyid/date/region/service/term, got '{text}'"
@@ -44,18 +48,18 @@ fn given(headers: &HeaderMap) -> Option<&str> {
 }
 
 /// The access key id that a request claims.
-pub(super) fn key_id(headers: &HeaderMap) -> Option<&str> {
+pub fn key_id(headers: &HeaderMap) -> Option<&str> {
     credential(given(headers)?).ok().map(|credential| credential.key_id)
 }
 
 /// The service of the credential scope; `None` where a request has none.
-pub(super) fn service(headers: &HeaderMap) -> Option<&str> {
+pub fn service(headers: &HeaderMap) -> Option<&str> {
     credential(given(headers)?).ok().map(|credential| credential.service)
 }
 
 /// The service that a request is signed for, in any of AWS's ways: also by its query (presigned), for several regions, whose scope
 /// names none, and in S3's own way of old.
-pub(super) fn signed_for(uri: &Uri, headers: &HeaderMap) -> Option<String> {
+pub fn signed_for(uri: &Uri, headers: &HeaderMap) -> Option<String> {
     let of_scope = |credential: &str| Some(credential.rsplit('/').nth(1)?.to_owned()).filter(|name| !name.is_empty());
     let authorization = headers.get("authorization").and_then(|value| value.to_str().ok()).unwrap_or_default();
     if authorization.starts_with("AWS4-") {
@@ -76,7 +80,7 @@ pub(super) fn signed_for(uri: &Uri, headers: &HeaderMap) -> Option<String> {
 ///
 /// # Errors
 /// As [`credential`].
-pub(super) fn of(headers: &HeaderMap, own: &Scope) -> Result<Scope, Refused> {
+pub fn of(headers: &HeaderMap, own: &Scope) -> Result<Scope, Refused> {
     let in_host = || Some(headers.get("host")?.to_str().ok()?.strip_prefix("sqs.")?.split_once(".localhost")?.0);
     let region = match given(headers) {
         Some(given) => credential(given)?.region,
@@ -89,19 +93,18 @@ pub(super) fn of(headers: &HeaderMap, own: &Scope) -> Result<Scope, Refused> {
 mod tests {
     #![allow(clippy::unwrap_used, reason = "tests")]
 
-    use axum::http::HeaderMap;
     use drydock_model::arn::Scope;
+    use http::HeaderMap;
 
     use super::of;
 
     #[test]
     fn an_unsigned_request_to_a_queue_s_url_is_for_the_queue_s_region() {
         let own = Scope { region: "us-east-1".to_owned(), account: "0".repeat(12) };
-        let headers =
-            HeaderMap::from_iter([(axum::http::header::HOST, "sqs.eu-west-1.localhost:4566".parse().unwrap())]);
+        let headers = HeaderMap::from_iter([(http::header::HOST, "sqs.eu-west-1.localhost:4566".parse().unwrap())]);
         assert_eq!(of(&headers, &own).unwrap().region, "eu-west-1");
     }
-    use crate::ports::aws::signature::Refused;
+    use crate::signature::Refused;
 
     #[test]
     fn the_region_is_that_of_the_credential_scope() {

@@ -33,17 +33,18 @@ pub enum KeysError {
 
 /// One profile's key.
 #[derive(Clone, PartialEq, Eq)]
-pub(super) struct Key {
+pub struct Key {
     /// The name of the profile, which is also that of the user.
-    pub(super) profile: String,
-    pub(super) secret: String,
+    pub profile: String,
+    /// The secret access key.
+    pub secret: String,
     /// Goes with temporary keys.
-    pub(super) token: Option<String>,
+    pub token: Option<String>,
 }
 
 /// All keys, by access key id.
 #[derive(Clone, Default, PartialEq, Eq)]
-pub(crate) struct Keys(BTreeMap<String, Key>);
+pub struct Keys(BTreeMap<String, Key>);
 
 impl std::fmt::Debug for Key {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -62,7 +63,7 @@ impl Keys {
     ///
     /// # Errors
     /// It can't be read, is too large, isn't in the form, or has no key.
-    pub(crate) fn read(path: &Path) -> Result<Self, KeysError> {
+    pub fn read(path: &Path) -> Result<Self, KeysError> {
         use std::io::Read as _;
         let unread = |source| KeysError::Read { path: path.to_owned(), source };
         let mut bytes = Vec::new();
@@ -78,17 +79,17 @@ impl Keys {
     }
 
     /// One key that comes from no file.
-    pub(super) fn single(id: &str, secret: String, token: Option<&str>) -> Self {
+    pub fn single(id: &str, secret: String, token: Option<&str>) -> Self {
         Self([(id.to_owned(), Key { profile: String::new(), secret, token: token.map(str::to_owned) })].into())
     }
 
     /// The key of an access key id.
-    pub(super) fn get(&self, id: &str) -> Option<&Key> {
+    pub fn get(&self, id: &str) -> Option<&Key> {
         self.0.get(id)
     }
 
     /// The key of a profile.
-    pub(super) fn of_profile(&self, name: &str) -> Option<&Key> {
+    pub fn of_profile(&self, name: &str) -> Option<&Key> {
         self.0.values().find(|key| key.profile == name)
     }
 
@@ -203,14 +204,14 @@ impl Profile {
 }
 
 #[cfg(test)]
-pub(super) mod tests {
+pub(crate) mod tests {
     #![allow(clippy::unwrap_used, reason = "tests")]
 
     use super::{Keys, KeysError};
     use crate::limits::AWS_KEYS_FILE_BYTES_MAX;
 
     /// The keys of a text that is fine.
-    pub(in crate::ports::aws) fn keys(text: &str) -> Keys {
+    pub(crate) fn keys(text: &str) -> Keys {
         Keys::parse(text).unwrap()
     }
 

@@ -7,13 +7,13 @@ use std::time::{Duration, SystemTime};
 use aws_credential_types::Credentials;
 use aws_sigv4::http_request::{SignableBody, SignableRequest, SigningSettings, sign};
 use aws_sigv4::sign::v4::SigningParams;
-use axum::http::{HeaderMap, HeaderName, HeaderValue, Uri};
 use drydock_state::Millis;
+use http::{HeaderMap, HeaderName, HeaderValue, Uri};
 use proptest::prelude::*;
 
 use super::{Payload, Received, Refused, basic, time, verify};
-use crate::ports::aws::keys::Keys;
-use crate::ports::aws::keys::tests::keys;
+use crate::keys::Keys;
+use crate::keys::tests::keys;
 
 /// 2015-08-30T12:36:00Z, the time of AWS's examples.
 const NOW: Millis = 1_440_938_160_000;

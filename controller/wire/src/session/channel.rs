@@ -22,39 +22,50 @@ const MULTIPLEXING_VERSION: &str = "3.1.0.0";
 
 /// What the client does with a session.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum SessionType {
+pub enum SessionType {
+    /// It runs a command.
     Terminal,
     /// The client listens on `local_port`, or on any port if that is 0.
     Port {
+        /// The container's port.
         port: u16,
+        /// The client's port.
         local_port: u16,
     },
 }
 
 /// What is new with each message.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Stamp {
-    pub(super) now_ms: u64,
-    pub(super) id: u128,
+pub struct Stamp {
+    /// The time.
+    pub now_ms: u64,
+    /// A random number.
+    pub id: u128,
 }
 
 /// What the client says.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum ClientMessage {
+pub enum ClientMessage {
     /// It has shaken hands.
     Ready,
     /// Keys.
     Input(Vec<u8>),
     /// Its terminal's.
-    Size { rows: u32, columns: u32 },
+    Size {
+        /// Its height.
+        rows: u32,
+        /// Its width.
+        columns: u32,
+    },
     /// It is done.
     End,
     /// Nothing that matters here.
     Nothing,
 }
 
+/// The numbering of one session's messages.
 #[derive(Debug, Default)]
-pub(super) struct Channel {
+pub struct Channel {
     sent: u64,
     heard: u64,
     /// Not acknowledged yet: number, when it was last sent, the message.
@@ -75,7 +86,7 @@ struct Size {
 
 impl Channel {
     /// The first message: what the client shall do.
-    pub(super) fn begin(&mut self, session_type: SessionType, stamp: Stamp) -> Vec<u8> {
+    pub fn begin(&mut self, session_type: SessionType, stamp: Stamp) -> Vec<u8> {
         let (version, name, properties) = match session_type {
             SessionType::Terminal => (env!("CARGO_PKG_VERSION"), "InteractiveCommands", json!({})),
             SessionType::Port { port, local_port } => {
@@ -91,33 +102,33 @@ impl Channel {
     }
 
     /// Lets the client begin.
-    pub(super) fn complete(&mut self, stamp: Stamp) -> Vec<u8> {
+    pub fn complete(&mut self, stamp: Stamp) -> Vec<u8> {
         let done = json!({ "HandshakeTimeToComplete": 0, "CustomerMessage": "" });
         self.say(payload::HANDSHAKE_COMPLETE, done.to_string().into_bytes(), stamp)
     }
 
     /// Whether the client can be sent more.
-    pub(super) fn has_room(&self) -> bool {
+    pub fn has_room(&self) -> bool {
         self.waiting.len() < WINDOW_MAX
     }
 
     /// Whether it has taken all.
-    pub(super) fn is_settled(&self) -> bool {
+    pub fn is_settled(&self) -> bool {
         self.waiting.is_empty()
     }
 
     /// Output of the terminal.
-    pub(super) fn output(&mut self, bytes: Vec<u8>, stamp: Stamp) -> Vec<u8> {
+    pub fn output(&mut self, bytes: Vec<u8>, stamp: Stamp) -> Vec<u8> {
         self.say(payload::BYTES, bytes, stamp)
     }
 
     /// Makes the client report that a destination couldn't be reached.
-    pub(super) fn connection_failed(&mut self, stamp: Stamp) -> Vec<u8> {
+    pub fn connection_failed(&mut self, stamp: Stamp) -> Vec<u8> {
         self.say(payload::FLAG, CONNECTION_FAILED.to_vec(), stamp)
     }
 
     /// The last message. With a text the client shows that.
-    pub(super) fn close(session: &str, text: &str, stamp: Stamp) -> Vec<u8> {
+    pub fn close(session: &str, text: &str, stamp: Stamp) -> Vec<u8> {
         let closed = json!({
             "MessageId": hyphenated(stamp.id), "CreatedDate": stamp.now_ms.to_string(), "DestinationId": session,
             "SessionId": session, "MessageType": CLOSED, "SchemaVersion": 1, "Output": text
@@ -133,7 +144,7 @@ impl Channel {
     }
 
     /// What is to be sent again by now.
-    pub(super) fn again(&mut self, now_ms: u64) -> Vec<Vec<u8>> {
+    pub fn again(&mut self, now_ms: u64) -> Vec<Vec<u8>> {
         let due = self.waiting.iter_mut().filter(|(_, at, _)| *at + RESEND_MS <= now_ms);
         due.map(|(_, at, bytes)| {
             *at = now_ms;
@@ -144,7 +155,7 @@ impl Channel {
 
     /// Takes what came; gives what it says and how it is acknowledged. What isn't a message says nothing. Without `room` keys
     /// aren't taken: they come again.
-    pub(super) fn hear(&mut self, bytes: &[u8], room: bool, stamp: Stamp) -> (ClientMessage, Option<Vec<u8>>) {
+    pub fn hear(&mut self, bytes: &[u8], room: bool, stamp: Stamp) -> (ClientMessage, Option<Vec<u8>>) {
         let Some(heard) = Message::decode(bytes) else { return (ClientMessage::Nothing, None) };
         if heard.kind == ACKNOWLEDGE {
             if let Ok(taken) = serde_json::from_slice::<Acknowledged>(&heard.payload) {

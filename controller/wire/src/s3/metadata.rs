@@ -17,7 +17,7 @@ fn decoded(word: &str) -> Option<Vec<u8>> {
 }
 
 /// The value as S3 returns it. `None` unless it consists of encoded words in UTF-8.
-pub(super) fn normalized(value: &str) -> Option<String> {
+pub fn normalized(value: &str) -> Option<String> {
     let words: Vec<Vec<u8>> = value.split_ascii_whitespace().map(decoded).collect::<Option<_>>()?;
     let text = String::from_utf8_lossy(&words.concat()).into_owned();
     if text.chars().any(|letter| letter == char::REPLACEMENT_CHARACTER || (letter.is_control() && letter != '\t')) {

@@ -12,9 +12,9 @@ use aws_sigv4::http_request::{
 use aws_sigv4::sign::v4::SigningParams;
 use aws_smithy_types::DateTime;
 use aws_smithy_types::date_time::Format;
-use axum::http::{HeaderMap, Uri};
 use ctutils::CtEq as _;
 use drydock_state::Millis;
+use http::{HeaderMap, Uri};
 
 use super::keys::{Key, Keys};
 use super::scope::{Credential, credential};
@@ -29,7 +29,7 @@ const MISMATCH: &str = "The request signature we calculated does not match the s
 
 /// Why a request isn't believed. Each is an exception of AWS's front door.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub(super) enum Refused {
+pub enum Refused {
     /// It isn't signed.
     #[error("{0}")]
     MissingToken(&'static str),
@@ -46,16 +46,20 @@ pub(super) enum Refused {
 
 /// What came in.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Received<'a> {
-    pub(super) method: &'a str,
-    pub(super) uri: &'a Uri,
-    pub(super) headers: &'a HeaderMap,
-    pub(super) payload: Payload<'a>,
+pub struct Received<'a> {
+    /// The method.
+    pub method: &'a str,
+    /// The target.
+    pub uri: &'a Uri,
+    /// All headers, signed or not.
+    pub headers: &'a HeaderMap,
+    /// What is known of the body.
+    pub payload: Payload<'a>,
 }
 
 /// What is signed of a body.
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Payload<'a> {
+pub enum Payload<'a> {
     /// The body itself.
     Whole(&'a [u8]),
     /// What `x-amz-content-sha256` says of one that isn't read yet: its digest, or that the body has signatures of its own or none.
@@ -75,12 +79,7 @@ struct Parameters<'a> {
 ///
 /// # Errors
 /// It isn't signed for `service`, or not so that it is believed at `now`, in milliseconds since 1970.
-pub(super) fn verify<'a>(
-    keys: &'a Keys,
-    request: &Received<'_>,
-    service: &str,
-    now: Millis,
-) -> Result<&'a Key, Refused> {
+pub fn verify<'a>(keys: &'a Keys, request: &Received<'_>, service: &str, now: Millis) -> Result<&'a Key, Refused> {
     let date = text(request.headers, DATE).or_else(|| text(request.headers, "date"));
     let parameters = parameters(authorization(request)?, date.is_some())?;
     let date = date.unwrap_or_default();
@@ -113,7 +112,7 @@ pub(super) fn verify<'a>(
 }
 
 /// In time that doesn't depend on how much of it is the same.
-pub(super) fn same(a: &str, b: &str) -> bool {
+pub fn same(a: &str, b: &str) -> bool {
     a.as_bytes().ct_eq(b.as_bytes()).to_bool()
 }
 
@@ -171,7 +170,7 @@ fn parameters(header: &str, dated: bool) -> Result<Parameters<'_>, Refused> {
 }
 
 /// The time of `20150830T123600Z`.
-pub(super) fn time(basic: &str) -> Option<SystemTime> {
+pub fn time(basic: &str) -> Option<SystemTime> {
     let shape = |(at, byte): (usize, u8)| match at {
         8 => byte == b'T',
         15 => byte == b'Z',
