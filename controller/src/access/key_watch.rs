@@ -45,7 +45,7 @@ async fn on_disk<E: ToString>(
 
 /// Reads the key file. If that lacks the cluster's key, fetches the key, or makes it for a cluster of an earlier release that had none.
 async fn obtain(core: &Core, told: &[PeerReport]) -> Result<(), String> {
-    on_disk(core, |core| core.vault.reload()).await?;
+    on_disk(core, Core::reload_keys).await?;
     let voters = core.directory.now().voters();
     let is_lacking = || core.vault.is_empty() || core.keys_of_all(told).may_encrypt(core.me, voters) == Some(false);
     if core.keys.is_given || !is_lacking() {
@@ -102,7 +102,9 @@ impl KeyWatch {
         self.failure = failure;
         if trouble != self.said {
             match trouble {
-                Some(trouble) => tracing::error!("this controller {trouble}: start all with the same --secrets-key"),
+                Some(trouble) => tracing::error!(
+                    "this controller {trouble}: put the others' keys at the top of its key file, and keep its own"
+                ),
                 None => tracing::info!("this controller has the key for secrets that the others have"),
             }
             self.said = trouble;

@@ -41,6 +41,15 @@ pub(crate) fn new_key(core: &Core) -> Result<(BackupEncryption, FileKey), Status
     Ok((encryption, key))
 }
 
+/// Notes beside the key file that it must outlive its cluster. Blocks on the disk.
+pub(crate) fn mark_key_file(vault: &Vault) {
+    let mark = vault.file().with_added_extension(crate::config::KEY_HAS_BACKUPS);
+    // Only `drydock up` reads the mark, and its controllers can write there.
+    if let Err(error) = std::fs::write(&mark, "") {
+        tracing::debug!(%error, mark = %mark.display(), "the key file isn't marked");
+    }
+}
+
 /// Begins a file, and returns its first bytes too.
 pub(crate) fn begin(header: &BackupHeader, key: &FileKey) -> (Encrypting, Vec<u8>) {
     let public = BackupHeader {

@@ -21,8 +21,8 @@ pub enum KeyError {
     /// The key file is lost, damaged or another cluster's.
     #[error(
         "{folder} is encrypted with the key for secrets {needed}, and {file} {found}. That key was last read from {last_file}. Copy it back \
-         from another controller or from your own copy, or name its file with --secrets-key. Nothing was changed. If other controllers \
-         still run, you can instead replace this one with an empty data folder"
+         as one more line, from another controller or from your own copy, or name its file with --secrets-key. Nothing was changed. If \
+         other controllers still run, you can instead replace this one with an empty data folder"
     )]
     Lacking {
         /// The data folder.
@@ -100,6 +100,11 @@ impl FolderKeys {
 
     pub(crate) const fn is_sealed(&self) -> bool {
         self.record.is_some()
+    }
+
+    /// The ids of the keys without which the folder can't be read.
+    pub(crate) fn needed(&self) -> &[String] {
+        self.record.as_ref().map_or(&[], |record| &record.keys)
     }
 
     /// The keys in a file, which may be missing only if the folder needs none.

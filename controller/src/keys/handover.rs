@@ -80,7 +80,7 @@ impl Core {
         let told = told.ok().and_then(Result::ok).map(tonic::Response::into_inner);
         let told = told.filter(|told| told.id == member).ok_or_else(|| unreached(member))?;
         tracing::info!(member, "a controller gets the cluster's key for secrets");
-        encrypt(&self.vault.export().await.map_err(internal)?, &told.public_key).map_err(internal)
+        encrypt(&self.vault.export(), &told.public_key).map_err(internal)
     }
 }
 

@@ -6,9 +6,10 @@
 pub(crate) mod backups;
 pub(crate) mod folder;
 pub(crate) mod handover;
+pub(crate) mod rescue;
 
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use drydock_consensus::Cipher;
 use drydock_controller_hooks::host::vault::{Vault, VaultError, make_secrets_key};
@@ -16,6 +17,7 @@ use rustix::io::Errno;
 use tokio::sync::Notify;
 
 use self::folder::{FolderKeys, KeyError};
+use self::rescue::Rescue;
 use crate::config::Config;
 use crate::core::Core;
 
@@ -32,6 +34,7 @@ pub(crate) struct Keeper {
     /// The lock is also held while the key file is written.
     folder: Mutex<FolderKeys>,
     pub(crate) cipher: Cipher,
+    pub(crate) rescue: Arc<Rescue>,
     /// The operator has named the key file, so this controller never writes it.
     pub(crate) is_given: bool,
     /// No earlier release has run on the folder, so its encryption needn't wait for the end of an upgrade.
@@ -59,7 +62,11 @@ impl Keeper {
         }
         folder.note_file(&vault)?;
         let (cipher, folder) = (folder.cipher().clone(), Mutex::new(folder));
-        Ok((Self { folder, cipher, is_given, is_new, arrived: Notify::new(), receiving_key: OnceLock::new() }, vault))
+        let rescue = Arc::new(Rescue::new(&config.name));
+        Ok((
+            Self { folder, cipher, rescue, is_given, is_new, arrived: Notify::new(), receiving_key: OnceLock::new() },
+            vault,
+        ))
     }
 
     fn folder(&self) -> MutexGuard<'_, FolderKeys> {
@@ -67,8 +74,16 @@ impl Keeper {
     }
 }
 
-/// These block on the disk, but only when a key is new.
+/// These block on the disk.
 impl Core {
+    /// Follows the key file, unless that has lost a key of the data folder.
+    pub(crate) fn reload_keys(&self) -> Result<(), VaultError> {
+        let folder = self.keys.folder();
+        let reloaded = self.vault.reload(folder.needed());
+        self.keys.rescue.follow(&self.vault, reloaded.as_ref().err());
+        reloaded
+    }
+
     /// Makes the cluster's key, as its leader, unless this controller has one.
     pub(crate) fn make_key(&self) -> Result<(), KeyError> {
         let mut folder = self.keys.folder();
@@ -94,7 +109,7 @@ impl Core {
     }
 
     fn take_key_file(&self, folder: &mut FolderKeys) -> Result<(), KeyError> {
-        self.vault.reload()?;
+        self.vault.reload(folder.needed())?;
         self.keys.arrived.notify_one();
         folder.learn(&self.vault);
         if self.keys.is_new { folder.seal_with_first(&self.vault) } else { Ok(()) }

@@ -293,11 +293,13 @@ async fn start(config: &Config, listeners: &Listeners) -> Result<Running, RunErr
     let founds = matches!(start, Start::Bootstrap(_));
     let member = addresses.announcement(identity.raft_id, &config.name);
     let (directory, metrics, store) = (Directory::new(member.clone()), Metrics::new(), store_of(config.log_store));
+    metrics.incidents.include(keys.rescue.clone());
     let links = Links::new(directory.clone(), config.one_machine, tokio::runtime::Handle::current());
     let (view, events) = (View::new(empty_state(), 0), EventRing::new(0));
     let (leaderships, dirty, audit) = (Leaderships::new(), DirtyFeed::default(), Audit::start(&config.data_dir));
     links.let_speak(!founds);
     let (told, raft) = ((leaderships.clone(), directory.clone(), dirty.clone()), metrics.raft.clone());
+    // Under a key that lies beside them, items would be no more private, and all would be lost with that one file.
     let bodies = BodyFile::within(&config.data_dir).with_cipher(&keys.cipher).in_plain_text(!keys.is_given);
     let repairs = Repairs::new(bodies, &config.name, &identity, directory.clone());
     let machine =

@@ -28,7 +28,8 @@ async fn a_controller_with_another_key_does_not_lead_and_a_new_key_needs_no_rest
     put(&cluster, "before")?;
     wait::holds("all is well", READY_MAX, async || cluster.command(&["status"])?.ok().map(drop)).await?;
 
-    std::fs::write(&file, ANOTHER)?;
+    let others = std::fs::read_to_string(cluster.folder().join("secrets.key"))?;
+    std::fs::write(&file, format!("{ANOTHER}{others}"))?;
     cluster.leader().await?;
     says(&cluster, &["status"], &["controller-3 has another key for secrets than most"]).await?;
     ensure!(cluster.command(&["status"])?.code == 1, "a script hears of it");
@@ -44,7 +45,6 @@ async fn a_controller_with_another_key_does_not_lead_and_a_new_key_needs_no_rest
     assert_eq!(read(&cluster, 0, "after")?, read(&cluster, 1, "after")?);
 
     // Below its own, the others' key opens what they seal, and above it, it seals.
-    let others = std::fs::read_to_string(cluster.folder().join("secrets.key"))?;
     std::fs::write(&file, format!("{others}{ANOTHER}"))?;
     wait::until("all is well", READY_MAX, async || cluster.command(&["status"])?.ok()).await?;
     // A transfer is given up after one election timeout, which a busy machine can exceed.
@@ -54,7 +54,7 @@ async fn a_controller_with_another_key_does_not_lead_and_a_new_key_needs_no_rest
     assert_eq!(read(&cluster, 0, "by-the-third")?, read(&cluster, 2, "before")?);
 
     // A leader whose key becomes another one hands over.
-    std::fs::write(&file, ANOTHER)?;
+    std::fs::write(&file, format!("{ANOTHER}{others}"))?;
     another_than_the_third_leads(&mut cluster).await?;
     cluster.finish().await
 }

@@ -152,7 +152,11 @@ async fn take_down(arguments: Arguments, screen: Screen) -> Result<(), Failure> 
         return Ok(());
     }
     remove_data(&folder, engine.as_ref(), &console).await?;
-    let rest = if erase::remove_folder(&folder)? { "" } else { ", and kept the folder with any other files" };
+    let rest = match erase::remove_folder(&folder)? {
+        true => "",
+        false if erase::keeps_key(&folder) => ", and kept secrets.key, which its backups need",
+        false => ", and kept the folder with any other files",
+    };
     console.line(&format!("stopped; removed the cluster's data in {}{rest}", folder.display()));
     Ok(())
 }

@@ -4,6 +4,7 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use drydock_client::failure::Failure;
+use drydock_controller::config::KEY_HAS_BACKUPS;
 use drydock_node_agent::functions::certificates::ROOT_FILE;
 
 use super::children::{EDGE, EFS, SECRETS_KEY};
@@ -37,6 +38,11 @@ pub(super) fn remove_folder(folder: &Path) -> Result<bool, Failure> {
     Ok(std::fs::remove_dir(folder.join("logs")).and_then(|()| std::fs::remove_dir(folder)).is_ok())
 }
 
+/// Whether the key for secrets stays, because it may be the only one that restores a backup.
+pub(super) fn keeps_key(folder: &Path) -> bool {
+    folder.join(SECRETS_KEY).with_added_extension(KEY_HAS_BACKUPS).exists()
+}
+
 fn entries(folder: &Path) -> Result<Vec<PathBuf>, Failure> {
     let listing = std::fs::read_dir(folder).and_then(|entries| entries.map(|entry| Ok(entry?.path())).collect());
     listing.map_err(Failure::system(format!("can't read {}", folder.display())))
@@ -67,7 +73,7 @@ fn is_data(folder: &Path, path: &Path) -> bool {
             let has_known_suffix = matches!(suffix, "" | "json" | "new") || is_numbered(suffix, "lost-");
             has_known_suffix && folder.join(format!("{name}.json")).exists()
         }
-        _ => path.ends_with(SECRETS_KEY),
+        _ => path.ends_with(SECRETS_KEY) && !keeps_key(folder),
     }
 }
 
@@ -112,6 +118,14 @@ mod tests {
         create(folder.path(), &[LOCK_FILE, LAYOUT_FILE, "logs/up.log", "efs/main.tf", "efs/fs-1/a", "efs/.drydock/id"]);
         remove_data(folder.path()).unwrap();
         assert_eq!(entries(&folder.path().join(EFS)).unwrap(), [folder.path().join("efs/main.tf")]);
+    }
+
+    #[test]
+    fn the_key_of_a_backup_survives() {
+        let folder = tempfile::tempdir().unwrap();
+        create(folder.path(), &[LOCK_FILE, LAYOUT_FILE, "logs/up.log", SECRETS_KEY, "secrets.key.has-backups"]);
+        remove_data(folder.path()).unwrap();
+        assert!(!remove_folder(folder.path()).unwrap() && folder.path().join(SECRETS_KEY).exists());
     }
 
     #[test]

@@ -120,7 +120,7 @@ impl Read for Decrypting {
 
 #[cfg(test)]
 mod tests {
-    #![allow(clippy::unwrap_used)]
+    #![allow(clippy::unwrap_used, reason = "tests")]
     use std::assert_matches;
 
     use super::*;

@@ -57,6 +57,14 @@ pub enum VaultError {
         /// What is wrong; never with a key in it.
         why: String,
     },
+    /// It has lost a key that is in use.
+    #[error("the key for secrets, {path}: it no longer has the key {id}")]
+    Dropped {
+        /// Which.
+        path: PathBuf,
+        /// The key's id.
+        id: String,
+    },
 }
 
 impl VaultError {
@@ -83,6 +91,8 @@ struct Key {
     cipher: Aes256GcmSiv,
     /// Derives the keys of the disk and of backups.
     mac: Hmac<Sha256>,
+    /// Its line in a key file.
+    line: String,
 }
 
 /// The keys: the first seals, all open. A controller has none only until it gets the cluster's.
@@ -109,7 +119,12 @@ impl Key {
         let cipher = Aes256GcmSiv::new_from_slice(bytes).ok()?;
         // The tag of nothing: says which key it is, and nothing about it.
         let tag = cipher.encrypt(&Nonce::default(), Payload { msg: &[], aad: b"drydock key id" }).ok()?;
-        Some(Self { id: *tag.first_chunk()?, cipher, mac: Hmac::new_from_slice(bytes).ok()? })
+        Some(Self {
+            id: *tag.first_chunk()?,
+            cipher,
+            mac: Hmac::new_from_slice(bytes).ok()?,
+            line: STANDARD.encode(bytes) + "\n",
+        })
     }
 }
 
@@ -171,14 +186,19 @@ impl Vault {
     /// Takes the keys that the file has now; where it can't be used, those that it had stay. Blocks on the disk.
     ///
     /// # Errors
-    /// As [`Self::read`], unless the file has never existed.
-    pub fn reload(&self) -> Result<(), VaultError> {
+    /// As [`Self::read`], unless the file has never existed. A file that lacks a `needed` id can't be used: a changed bit gives
+    /// another key, and memory may have the last copy of the right one.
+    pub fn reload(&self, needed: &[String]) -> Result<(), VaultError> {
         let keys = match Self::read(&self.file) {
             Err(error) if error.is_absence() && self.is_empty() => return Ok(()),
             read => read?,
         };
-        if ids(&keys) != self.ids() {
-            tracing::info!(ids = ?ids(&keys), "the keys for secrets have changed");
+        let found = ids(&keys);
+        if let Some(id) = needed.iter().find(|id| !found.contains(id)) {
+            return Err(VaultError::Dropped { path: self.file.clone(), id: id.clone() });
+        }
+        if found != self.ids() {
+            tracing::info!(ids = ?found, "the keys for secrets have changed");
             self.set_shared(None);
             self.keys.store(Arc::new(keys));
         }
@@ -215,13 +235,9 @@ impl Vault {
         self.keys.load().iter().map(derive).collect()
     }
 
-    /// The contents of the key file, for a controller that joins.
-    ///
-    /// # Errors
-    /// The file can't be read.
-    pub async fn export(&self) -> std::io::Result<String> {
-        let bytes = tokio::fs::read(&self.file).await?;
-        text_file::decode(&bytes).map(Into::into).map_err(|error| std::io::Error::other(error.to_string()))
+    /// The keys as the contents of a key file.
+    pub fn export(&self) -> String {
+        self.keys.load().iter().map(|key| key.line.as_str()).collect()
     }
 
     /// Which keys it has, the one that seals first. An id says nothing about its key.
@@ -293,7 +309,7 @@ impl Vault {
             SHARED => {}
             ALONE => {
                 return refused(
-                    "This controller has another key for secrets than most: all need the same secrets_key.",
+                    "This controller has another key for secrets than most: put theirs above it in its key file.",
                 );
             }
             _ => return refused("The controllers' keys for secrets have just changed: try again."),
@@ -312,7 +328,7 @@ impl Vault {
         let keys = self.keys.load();
         let failed = || {
             let text =
-                "The value was encrypted with a key that this controller doesn't have: all need the same secrets_key.";
+                "The value was encrypted with a key that this controller doesn't have: add that key to its key file.";
             AwsError::new(Origin::Machine, ExceptionName::DecryptionFailure, text)
         };
         let (head, text) = sealed.as_bytes().split_at_checked(HEAD_BYTES).ok_or_else(failed)?;
@@ -406,13 +422,16 @@ mod tests {
     fn added_keys_go_above_those_that_the_file_has() {
         let folder = tempfile::tempdir().unwrap();
         let own = Vault::if_present(&folder.path().join("secrets.key")).unwrap();
-        own.reload().unwrap();
+        own.reload(&[]).unwrap();
         assert!(own.is_empty() && own.add("no key").is_err());
         assert_eq!([ONE, TWO, ONE].map(|key| own.add(key).unwrap()), [true, true, false]);
-        own.reload().unwrap();
+        own.reload(&[]).unwrap();
         assert_eq!(own.ids(), vault(&format!("{TWO}\n{ONE}")).ids());
+        std::fs::write(own.file(), TWO).unwrap();
+        assert!(own.reload(&vault(ONE).ids()).is_err());
+        assert_eq!(own.export(), format!("{TWO}\n{ONE}\n"));
         std::fs::remove_file(own.file()).unwrap();
-        assert!(own.reload().is_err() && !own.is_empty());
+        assert!(own.reload(&[]).is_err() && !own.is_empty());
     }
 
     #[test]

@@ -162,7 +162,7 @@ impl AccessApi {
         }
         core.change_access(&caller, change).await?;
         let secret = match role {
-            Role::Controller => core.vault.export().await.map_err(internal)?,
+            Role::Controller => core.vault.export(),
             Role::Agent => core.agent_secret(&request.instance_token)?,
             Role::Edge => String::new(),
         };

@@ -42,6 +42,7 @@ pub(crate) async fn backup(
     // A thread of the blocking pool: it waits for the walk, and for the client.
     tokio::task::spawn_blocking(move || {
         let _held = (permit, hold);
+        backups::mark_key_file(&core.vault);
         let version = Version::new(blobs::bodies::exportable(&core, &version.state, &client.runtime), version.index);
         let lost = blobs::bodies::describe_losses(&version.state);
         let last = write(&core, &version, include_blobs, key, &client);

@@ -57,6 +57,7 @@ async fn no_log_blob_or_backup_has_a_value_in_plain_text_and_a_restore_has_them_
         said.contains(&format!("only the key for secrets {id} restores it")) && said.contains("/secrets.key on"),
         "{said}"
     );
+    assert!(cluster.controllers.iter().any(|member| member.data_dir.join("secrets.key.has-backups").exists()));
     for member in &mut cluster.controllers {
         member.stop().await?;
     }
@@ -100,6 +101,29 @@ async fn with_its_key_elsewhere_a_folder_has_no_item_in_plain_text_either() -> R
     .await?;
     member.stop().await?;
     assert_eq!(marks::revealing(&member.data_dir)?, Vec::<PathBuf>::new());
+    cluster.finish().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn a_running_controller_saves_the_key_that_its_file_has_lost() -> Result<()> {
+    let mut cluster = without_key(Options { controllers: 1, ..Options::default() }).await?;
+    let (key, file) = (common_key(&cluster).await?, cluster.controllers[0].data_dir.join("secrets.key"));
+    let copy = file.with_added_extension("rescued");
+    for (turn, contents) in [None, Some("damaged"), Some(ANOTHER)].into_iter().enumerate() {
+        contents.map_or_else(|| std::fs::remove_file(&file), |contents| std::fs::write(&file, contents))?;
+        crate::says(&cluster, &["status"], &["won't start again", "secrets.key.rescued"]).await?;
+        assert_eq!((cluster.command(&["status"])?.code, &std::fs::read_to_string(&copy)?), (1, &key));
+        if turn == 2 {
+            marks::store(&cluster.controllers[0].aws_address).await?;
+        }
+        std::fs::copy(&copy, &file)?;
+        wait::holds("all is well", READY_MAX, async || cluster.command(&["status"])?.ok().map(drop)).await?;
+    }
+    cluster.controllers[0].kill()?;
+    cluster.controllers[0].start()?;
+    cluster.leader().await?;
+    marks::read(&cluster, 0)?;
     cluster.finish().await
 }
 

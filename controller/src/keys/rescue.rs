@@ -1,0 +1,53 @@
+//! What a running controller does when its key file is damaged, replaced or deleted. It has the keys in memory, but couldn't start again.
+
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use drydock_controller_hooks::host::incidents::Lasting;
+use drydock_controller_hooks::host::vault::{Vault, VaultError};
+use drydock_proto::control::ServiceProblem;
+use drydock_state::damage::DAMAGE;
+
+/// The end of the name of the copy beside the key file. The file itself stays as it is, because its operator may be editing it.
+const COPY: &str = "rescued";
+
+#[derive(Debug)]
+pub(crate) struct Rescue {
+    controller: String,
+    fault: Mutex<Option<String>>,
+}
+
+impl Rescue {
+    pub(super) fn new(controller: &str) -> Self {
+        Self { controller: controller.to_owned(), fault: Mutex::default() }
+    }
+
+    fn fault(&self) -> MutexGuard<'_, Option<String>> {
+        self.fault.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Keeps a copy of the keys for as long as their file has a `failure`. Blocks on the disk.
+    pub(super) fn follow(&self, vault: &Vault, failure: Option<&VaultError>) {
+        let (copy, keys) = (vault.file().with_added_extension(COPY), vault.export());
+        let Some(failure) = failure.filter(|_| !vault.is_empty()) else {
+            if self.fault().take().is_some() {
+                // It may not have been written, or a controller with the same key file has removed it.
+                drop(std::fs::remove_file(copy));
+            }
+            return;
+        };
+        let is_there = std::fs::read(&copy).is_ok_and(|bytes| bytes == keys.as_bytes());
+        let remedy = match if is_there { Ok(()) } else { drydock_tls::write_private(&copy, keys.as_bytes()) } {
+            Ok(()) => format!("It has saved its keys in {}: put those lines into the key file.", copy.display()),
+            Err(error) => format!("Put your own copy back, because it can't save its keys: {error}."),
+        };
+        let name = &self.controller;
+        *self.fault() = Some(format!("Controller {name} works, but won't start again, because of {failure}. {remedy}"));
+    }
+}
+
+impl Lasting for Rescue {
+    fn problems(&self) -> Vec<ServiceProblem> {
+        let problem = |message| ServiceProblem { kind: DAMAGE.to_owned(), message, is_fault: true, resource: None };
+        self.fault().clone().map(problem).into_iter().collect()
+    }
+}
