@@ -122,7 +122,8 @@ impl BodyFile {
         Self { on_damage: Box::new(tell), ..self }
     }
 
-    pub(super) fn exists(&self) -> bool {
+    /// Whether any body has been moved to the disk yet.
+    pub fn exists(&self) -> bool {
         self.path.exists()
     }
 

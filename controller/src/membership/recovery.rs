@@ -386,7 +386,7 @@ impl StateMachine for Replay {
             match Batch::after(state).apply(state, entry.index, entry.term, entry.payload) {
                 Err(drydock_state::Halt::Damaged { key, .. }) if let Some(row) = state.document_row(&key).cloned() => {
                     state.give_up(&row);
-                    state.set_replaying_after_loss(true);
+                    state.note_loss_in_replay(&key);
                 }
                 applied => {
                     return applied.map(drop).map_err(|halt| Halt { index: entry.index, reason: halt.to_string() });

@@ -75,6 +75,9 @@ pub(crate) struct Machine {
     repaired_at: Option<u64>,
     /// Whether a body was given up since the recorded snapshot. A restart may then take another course, so no digests are kept.
     has_unrecorded_loss: bool,
+    /// The number of voters in the recorded snapshot, and now.
+    recorded_voters: usize,
+    voters: usize,
     /// The last entry that was published. Unlike the state's index, it counts raft's own entries.
     published_index: u64,
     pub(crate) view: View,
@@ -110,6 +113,8 @@ impl Machine {
             repairs,
             repaired_at: None,
             has_unrecorded_loss: false,
+            recorded_voters: 0,
+            voters: 0,
             published_index: 0,
             view,
             events,
@@ -169,7 +174,9 @@ impl Machine {
                 self.state.give_up(row);
                 self.state.forget_digests();
                 // Until a leader is known, the entries are those of an earlier process.
-                self.state.set_replaying_after_loss(self.last_led.is_none());
+                if self.last_led.is_none() {
+                    self.state.note_loss_in_replay(&row.key);
+                }
                 self.has_unrecorded_loss = true;
             }
         }
@@ -254,6 +261,7 @@ impl StateMachine for Machine {
         if !self.bodies.snapshot_recorded(&self.state, snapshot) {
             self.repairs.set_needs_snapshot(true);
         }
+        self.recorded_voters = snapshot.membership.voters().count();
         if self.repaired_at.take_if(|index| *index <= snapshot.index).is_some() {
             self.has_unrecorded_loss = false;
         }
@@ -261,7 +269,9 @@ impl StateMachine for Machine {
 
     fn wants_snapshot(&mut self) -> bool {
         let has_garbage = self.bodies.collect_garbage(&self.state, self.published_index);
-        has_garbage || self.repaired_at.is_some_and(|index| index <= self.published_index)
+        // A start that met a damaged body would wait for the copies of voters that the rest of the log removes.
+        let names_removed_voters = self.voters < self.recorded_voters && self.repairs.file.exists();
+        has_garbage || names_removed_voters || self.repaired_at.is_some_and(|index| index <= self.published_index)
     }
 
     fn can_snapshot(&self, is_whole: bool) -> bool {
@@ -326,7 +336,7 @@ impl StateMachine for Machine {
         if led.is_some() && led != self.last_led {
             self.metrics.raft.leader_changes.inc();
             self.last_led = led;
-            self.state.set_replaying_after_loss(false);
+            self.state.end_replay();
         }
         if !self.leads {
             self.new_dirty.clear();
@@ -335,6 +345,7 @@ impl StateMachine for Machine {
     }
 
     fn membership_changed(&mut self, _index: u64, membership: &Membership) {
+        self.voters = membership.voters().count();
         self.directory.set(membership);
     }
 }

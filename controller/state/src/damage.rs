@@ -46,7 +46,8 @@ pub(crate) struct Damage {
     pub(crate) lost: OrdSet<DocumentKey>,
     /// The documents whose secondary keys an import couldn't read.
     pub(crate) unindexed: OrdSet<DocumentKey>,
-    is_replaying_after_loss: bool,
+    /// The documents that were given up during the present replay of the log. Its entries may have replaced them since.
+    lost_in_replay: OrdSet<DocumentKey>,
 }
 
 impl Damage {
@@ -93,7 +94,15 @@ impl State {
         scope: &Scope,
         prefix: &str,
     ) -> impl Iterator<Item = &'a str> + use<'a, D> {
-        let lost = &self.index.damage.lost;
+        self.names_in::<D>(&self.index.damage.lost, scope, prefix)
+    }
+
+    fn names_in<'a, D: Document>(
+        &self,
+        lost: &'a OrdSet<DocumentKey>,
+        scope: &Scope,
+        prefix: &str,
+    ) -> impl Iterator<Item = &'a str> + use<'a, D> {
         let first = if lost.is_empty() { None } else { self.document_key::<D>(scope, prefix) };
         first.into_iter().flat_map(move |first| {
             lost.range(first.clone()..).map_while(move |key| {
@@ -147,12 +156,23 @@ impl State {
 
     /// Whether the entries being applied were first applied with a body that is lost now.
     #[must_use]
-    pub const fn is_replaying_after_loss(&self) -> bool {
-        self.index.damage.is_replaying_after_loss
+    pub fn is_replaying_after_loss(&self) -> bool {
+        !self.index.damage.lost_in_replay.is_empty()
+    }
+
+    /// Whether such a body was that of a document of this kind whose name starts with `prefix`.
+    #[must_use]
+    pub fn has_replay_lost<D: Document>(&self, scope: &Scope, prefix: &str) -> bool {
+        self.names_in::<D>(&self.index.damage.lost_in_replay, scope, prefix).next().is_some()
     }
 
     /// See [`Self::is_replaying_after_loss`].
-    pub const fn set_replaying_after_loss(&mut self, is_so: bool) {
-        self.index.damage.is_replaying_after_loss = is_so;
+    pub fn note_loss_in_replay(&mut self, key: &DocumentKey) {
+        self.index.damage.lost_in_replay.insert(key.clone());
+    }
+
+    /// The entries from here on are applied for the first time.
+    pub fn end_replay(&mut self) {
+        self.index.damage.lost_in_replay.clear();
     }
 }

@@ -119,6 +119,33 @@ async fn writes_in_the_log_survive_damage_to_the_items_that_they_have_replaced()
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "full"]
+async fn the_last_controller_of_three_asks_no_removed_peer_for_an_item() -> Result<()> {
+    let mut cluster = Cluster::start(options(3)).await?;
+    let mut shop = Shop::open(&cluster).await?;
+    shop.put(&cluster.controllers[0], 3, "new").await?;
+    let applied = cluster.apis()?[0].status().await?.applied_index;
+    for at in [2, 1] {
+        let name = cluster.controllers[at].name.clone();
+        let removal = async || cluster.command(&["controller", "remove", &name])?.ok().map(drop);
+        wait::holds("a controller is removed", READY_MAX, removal).await?;
+        cluster.controllers.remove(at).kill()?;
+    }
+    wait::holds("a snapshot has the removals", READY_MAX, async || {
+        let status = cluster.apis()?[0].status().await?;
+        ensure!(status.controllers.len() == 1 && status.controllers[0].snapshot_index >= applied + 2, "{status:?}");
+        Ok(())
+    })
+    .await?;
+    cluster.controllers[0].kill()?;
+    damage(&cluster.controllers[0], Item(5))?;
+    cluster.controllers[0].start()?;
+    cluster.leader().await?;
+    assert_eq!(shop.read(&cluster.controllers[0]).await?.items, [item_key(5).to_string()]);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
 #[ignore = "full; needs releases"]
 async fn a_folder_opens_on_which_the_fifth_release_no_longer_starts() -> Result<()> {
     let folder = tempfile::tempdir()?;
@@ -262,6 +289,8 @@ async fn peers_of_the_fifth_release_repair_a_leader_with_their_snapshot() -> Res
         Ok(())
     })
     .await?;
+    // The scrub at the start has left the item in SQLite's cache.
+    fill(&cluster.controllers[0], 20).await?;
     damage(&cluster.controllers[0], Item(5))?;
     await_whole(&mut cluster, &shop).await?;
     ensure!(cluster.controllers[0].said().contains("asks the leader for a snapshot"), "the damage wasn't met");

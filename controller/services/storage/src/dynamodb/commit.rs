@@ -13,7 +13,7 @@ use serde_json::Value;
 use super::definition::Definition;
 use super::events::Cause;
 use super::{adoption, store};
-use crate::proto::state::TableToken;
+use crate::proto::state::{TableItem, TableToken};
 
 /// The internal operation that takes a [`Commit`].
 pub const OPERATION: &str = "CommitItems";
@@ -102,8 +102,10 @@ impl Commit {
             let is_unchanged = table.read.iter().all(has_version)
                 && table.version.is_none_or(|version| version == store::contents(state, scope, &table.id).version);
             // If the lost item had expired, all later versions differ from those in the log. That must not undo acknowledged writes.
-            let has_other_versions =
-                |found: &Definition| state.is_replaying_after_loss() && found.expiry_attribute().is_some();
+            let has_other_versions = |found: &Definition| {
+                found.expiry_attribute().is_some()
+                    && state.has_replay_lost::<TableItem>(scope, &store::item_name(&table.id, ""))
+            };
             let found = Definition::find(state, scope, name)
                 .filter(|found| (is_unchanged || has_other_versions(found)) && found.table_id == table.id);
             // A write that was decided before the upgrade ended may have added an item that the engine hasn't seen.
