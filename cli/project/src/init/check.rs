@@ -68,6 +68,9 @@ pub fn plan_for_check(paths: &[PathBuf], exporters: Exporters) -> Result<Plan, F
         let names = proposal::listed(stack.extra_files.iter().map(|file| files.relative(file)));
         plan.notes.push(format!("{} is read with {names}.", files.relative(&stack.path)));
     }
+    let unused = files.unused().into_iter().filter(|(file, _)| paths.iter().any(|path| file.starts_with(path)));
+    plan.notes
+        .extend(unused.map(|(_, error)| format!("This file of parameters can't be read, so it isn't used: {error}")));
     plan.notes
         .extend(broken.into_values().map(|error| format!("This file can't be read, so it isn't checked: {error}")));
     Ok(plan)

@@ -51,6 +51,8 @@ pub(super) struct Files {
     pub var_files: Vec<PathBuf>,
     bytes_read: Cell<usize>,
     notes: RefCell<BTreeSet<String>>,
+    /// The files of parameters that were refused, each with the cause.
+    unused: RefCell<BTreeMap<PathBuf, String>>,
     /// The errors of the templates and Terraform files that can't be parsed.
     broken: RefCell<BTreeMap<PathBuf, String>>,
 }
@@ -63,6 +65,7 @@ impl Files {
             var_files: Vec::new(),
             bytes_read: Cell::new(0),
             notes: RefCell::default(),
+            unused: RefCell::default(),
             broken: RefCell::default(),
         };
         let mut folders = VecDeque::from([(root.to_owned(), 0)]);
@@ -125,6 +128,18 @@ impl Files {
             self.broken.borrow_mut().insert(path.to_owned(), format!("{}: {error}", self.relative(path)));
         }
         self.or_note(path, result)
+    }
+
+    /// Like [`Self::or_note`], for a file of parameters. A check must say that it goes by the defaults instead.
+    pub(super) fn or_unused<T>(&self, path: &Path, result: Result<T, impl Display>) -> Option<T> {
+        if let Err(error) = &result {
+            self.unused.borrow_mut().insert(path.to_owned(), error.to_string());
+        }
+        self.or_note(path, result)
+    }
+
+    pub(super) fn unused(&self) -> BTreeMap<PathBuf, String> {
+        self.unused.take()
     }
 
     pub(super) fn broken(&self) -> BTreeMap<PathBuf, String> {

@@ -430,6 +430,18 @@ fn a_check_takes_folders_and_files_of_any_kind() {
 }
 
 #[test]
+fn a_check_names_a_file_of_parameters_that_it_cannot_use() {
+    let folder = roots();
+    folder.write(
+        "queue/stack.yaml",
+        "Parameters: { Name: { Type: String } }\nResources: { A: { Type: 'AWS::SQS::Queue' } }\n",
+    );
+    folder.write("queue/dev.params", "Name=serve mode=fast\n");
+    let notes = plan_for_check(&[folder.path.join("queue")], Exporters::Repository).unwrap().notes;
+    assert!(notes.iter().any(|note| note.contains("isn't used") && note.contains("dev.params")), "{notes:?}");
+}
+
+#[test]
 fn a_check_does_not_pass_over_a_broken_template() {
     let folder = roots();
     let broken = "Resources:\n  A:\n    Type: AWS::SQS::Queue\n   B: [\n";

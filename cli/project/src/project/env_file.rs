@@ -39,6 +39,11 @@ pub(crate) fn read(
     Ok(parser.unset.iter().map(note).collect())
 }
 
+/// A text with its `${NAME}` replaced. `None` if that fails.
+pub(crate) fn substitute(text: &str, variables: &mut BTreeMap<String, String>, shell: Shell<'_>) -> Option<String> {
+    Parser { variables, shell, unset: BTreeSet::new(), bytes: 0 }.substitute(text, 0).ok()
+}
+
 struct Parser<'a> {
     variables: &'a mut BTreeMap<String, String>,
     shell: Shell<'a>,

@@ -43,14 +43,16 @@ pub(super) fn find(files: &Files, is_template: impl Fn(&Path) -> bool) -> Vec<Pa
     let paths =
         files.with_extension(&["json", "yaml", "yml", "toml", "properties", "params", "ini", "txt", "env", "conf"]);
     let mut sets = Vec::new();
-    // Most of these files are something else, so their errors aren't reported.
     for path in paths.filter(is_likely).take(FILES_MAX).filter(|path| files.contains(path)) {
         let set = |values| ParameterSet { path: path.clone(), values, section: None, region: None, template: None };
         if !file_name(path).starts_with("samconfig") {
-            sets.extend(parameter_files::read(path).ok().map(set));
+            let values = parameter_files::read(path);
+            // Most of the other files are something else, so their errors aren't reported.
+            let is_named_so = has_word(&file_name(path), &["param", "params", "parameter", "parameters"]);
+            sets.extend(if is_named_so { files.or_unused(path, values) } else { values.ok() }.map(set));
             continue;
         }
-        for (name, environment) in parameter_files::sam_environments(path).unwrap_or_default() {
+        for (name, environment) in files.or_unused(path, parameter_files::sam_environments(path)).unwrap_or_default() {
             let setting = |name: &str| environment.settings.get(name);
             sets.push(ParameterSet {
                 section: Some(name).filter(|name| name != "default"),
