@@ -6,7 +6,6 @@ use drydock_client::failure::{EXIT_INTERRUPTED, Failure};
 use drydock_client::options::{CLUSTER_DEFAULT, ENDPOINT_DEFAULT, Options};
 use drydock_client::output::Screen;
 use drydock_client::runtime::{on_one_thread, stop_signal};
-use drydock_client::sandbox;
 use drydock_commands::check::{self, Arguments};
 use drydock_dev::check::Examination;
 use drydock_local::HAS_SERVERS;
@@ -38,7 +37,7 @@ pub(crate) async fn run(arguments: &Arguments, options: &Options, screen: Screen
         let account = examination.account().clone();
         let (mut cluster, _notices) = Cluster::without_instances(account.region, account.id)?;
         // A stack could otherwise have its controller send requests to the user's other clusters, as an SNS subscription does.
-        sandbox::limit_ports(&cluster.ports()).map_err(Failure::system("can't limit the cluster's ports"))?;
+        examination.limit_ports(&cluster.ports()).map_err(Failure::system("can't limit the cluster's ports"))?;
         let response = match cluster.start(screen, &console).await {
             Ok(context) => examine(&context.client.addresses().join(","), context.cluster, context.cluster_is_named),
             Err(failure) => Err(failure),

@@ -95,6 +95,14 @@ impl<'a> Examination<'a> {
         self.plan.sources.iter().find(|file| file.is_file()).map(|file| relative(file))
     }
 
+    /// Lets this thread and its children connect only to these ports, unless the user has waived the sandbox.
+    ///
+    /// # Errors
+    /// The kernel refuses the rules.
+    pub fn limit_ports(&self, ports: &[u16]) -> std::io::Result<()> {
+        if self.sandbox.is_waived() { Ok(()) } else { drydock_client::sandbox::limit_ports(ports) }
+    }
+
     /// Does the work, which is meant to call [`Self::run`], on a thread in the sandbox.
     ///
     /// # Errors
@@ -123,8 +131,12 @@ impl<'a> Examination<'a> {
         of_user.unwrap_or_else(|| self.cache_folder().join(stack::PROVIDER_CACHE))
     }
 
-    /// A cache in the repository could have providers of the repository's own.
+    /// A cache in the repository could have providers of the repository's own. So could any cache, if the repository chooses the mirrors.
     fn shared_cache(&self, folder: &Path) -> Option<PathBuf> {
+        let settings = std::env::var_os("TF_CLI_CONFIG_FILE");
+        if settings.is_some_and(|file| !self.sandbox.repositories().is_users(file.as_ref())) {
+            return None;
+        }
         let folder = std::path::absolute(folder).ok().filter(|folder| !self.sandbox.repositories().controls(folder))?;
         folder.canonicalize().ok().filter(|folder| folder.is_dir())
     }

@@ -18,9 +18,10 @@ use std::process::Command;
 use std::sync::{Arc, OnceLock, mpsc};
 
 pub use kernel::limit_ports;
-pub use repositories::{Repositories, git_parts};
+pub use repositories::{Repositories, git_parts, search_path_beside};
 use tempfile::TempDir;
 
+use self::repositories::Parts;
 use self::toolchains::Toolchains;
 use crate::failure::Failure;
 use crate::output::complain;
@@ -110,6 +111,15 @@ pub fn is_examining() -> bool {
     CURRENT.with_borrow(Option::is_some)
 }
 
+/// The folders in which this thread may look for a program that gets more rights than a checked repository has.
+#[must_use]
+pub fn search_path() -> std::ffi::OsString {
+    match CURRENT.with_borrow(Clone::clone).filter(|sandbox| !sandbox.is_waived()) {
+        Some(sandbox) => sandbox.repositories().search_path(),
+        None => std::env::var_os("PATH").unwrap_or_default(),
+    }
+}
+
 /// The sandbox in which this thread must start a program. There is none for the user's own project, or if the user has waived it.
 ///
 /// # Errors
@@ -164,6 +174,12 @@ impl Sandbox {
         })))
     }
 
+    /// Whether `--no-sandbox` was given.
+    #[must_use]
+    pub fn is_waived(&self) -> bool {
+        self.0.is_waived
+    }
+
     /// The folder for the stacks' copies and states.
     #[must_use]
     pub fn work_folder(&self) -> &Path {
@@ -209,7 +225,7 @@ impl Sandbox {
         const STACK_BYTES: usize = 8 << 20;
         let confined = || {
             if self.0.is_enforced {
-                let (list, mut read) = self.0.repositories.parts();
+                let Parts { listed: list, whole: mut read } = self.0.repositories.parts().clone();
                 read.extend(self.0.inputs.iter().chain(self.0.repositories.readable()).cloned());
                 read.push("/dev/urandom".into());
                 let mut write = vec![self.work_folder().to_owned(), self.own_folder().to_owned(), "/dev/null".into()];
@@ -264,10 +280,15 @@ impl Sandbox {
             write: vec![home.clone(), "/dev/null".into(), "/dev/zero".into()],
             network: if role == Role::Download { Network::Open } else { Network::Closed },
         };
+        // The other kinds have the network or sockets, so the repository must not supply their programs.
+        if role != Role::Untrusted {
+            command.env("PATH", repositories.search_path());
+            access.run.retain(|path| !repositories.controls(path));
+        }
         access.run.extend_from_slice(repositories.readable());
         // A module's address can be computed from files, and a download has the tokens of registries in its variables.
         if role != Role::Download {
-            let (list, parts) = repositories.parts();
+            let Parts { listed: list, whole: parts } = repositories.parts_for_programs().clone();
             access.list = list;
             access.read.push("/proc".into());
             if role == Role::Untrusted {

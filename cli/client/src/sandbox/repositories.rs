@@ -1,8 +1,10 @@
 //! Decides which folders count as the checked repository. A link in a repository is its author's choice, so none is ever followed here.
 
+use std::collections::VecDeque;
 use std::ffi::OsString;
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 
 use crate::failure::Failure;
 use crate::local_cluster;
@@ -12,6 +14,10 @@ const GIT_HISTORY: [&str; 4] = ["objects", "refs", "packed-refs", "shallow"];
 const GIT_CHECKOUT: [&str; 2] = ["HEAD", "index"];
 /// Version managers look for these above the repository too.
 const VERSION_FILES: [&str; 3] = [".terraform-version", ".opentofu-version", ".tool-versions"];
+/// Some jobs make the checkout their home folder, whose other hidden files can't be read.
+const OF_A_PROJECT: [&str; 6] = [".dockerignore", ".env", ".github", ".gitignore", ".terraform.lock.hcl", ".venv"];
+/// The search for checkouts inside a repository ends after this many folders, of which the upper ones come first.
+const SEARCHED_FOLDERS_MAX: usize = 20_000;
 
 /// The folders that a check may read. No path leads through a link.
 #[derive(Debug)]
@@ -20,9 +26,53 @@ pub struct Repositories {
     /// The values of `--sandbox-read`.
     readable: Vec<PathBuf>,
     home: Option<PathBuf>,
+    parts: Parts,
+    parts_for_programs: OnceLock<Parts>,
+}
+
+/// What can be read of the repositories.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Parts {
     /// The folders whose entries can be listed, because only some of them can be read.
-    listed: Vec<PathBuf>,
-    parts: Vec<PathBuf>,
+    pub(super) listed: Vec<PathBuf>,
+    pub(super) whole: Vec<PathBuf>,
+}
+
+impl Parts {
+    /// Splits each part that has one of these paths.
+    fn without(self, hidden: &[PathBuf]) -> Self {
+        let Self { mut listed, whole: mut pending } = self;
+        let mut whole = Vec::new();
+        while let Some(path) = pending.pop() {
+            if hidden.contains(&path) {
+                continue;
+            }
+            if hidden.iter().any(|below| below.starts_with(&path)) {
+                pending.extend(entries(&path).filter(|entry| !entry.is_symlink()));
+                listed.push(path);
+            } else {
+                whole.push(path);
+            }
+        }
+        Self { listed, whole }
+    }
+}
+
+/// Git's folders in these folders and below them. Installed packages have none.
+fn git_folders(tops: &[PathBuf]) -> Vec<PathBuf> {
+    let (mut pending, mut found) = (VecDeque::from(tops.to_vec()), Vec::new());
+    for _ in 0..SEARCHED_FOLDERS_MAX {
+        let Some(folder) = pending.pop_front() else { break };
+        let all = fs::read_dir(folder).into_iter().flatten().flatten();
+        for entry in all.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir())) {
+            match entry.file_name().to_str() {
+                Some(".git") => found.push(entry.path()),
+                Some("node_modules" | "site-packages") => {}
+                _ => pending.push_back(entry.path()),
+            }
+        }
+    }
+    found
 }
 
 pub(super) fn entries(folder: &Path) -> impl Iterator<Item = PathBuf> + use<> {
@@ -40,13 +90,20 @@ pub fn git_parts(root: &Path) -> Vec<PathBuf> {
     parts.filter(|part| part.canonicalize().is_ok_and(|real| real == *part)).collect()
 }
 
-/// Git's folder for a linked worktree, and that of its repository, which must know of the worktree.
+/// Git's folder for a linked worktree or a submodule, and that of its repository. Git's folder must name the root in turn.
 fn worktree(root: &Path, mark: &Path) -> Option<(PathBuf, PathBuf)> {
     let named = |file: &Path| file.is_file().then(|| fs::read_to_string(file).ok()).flatten();
     let own = root.join(named(mark)?.strip_prefix("gitdir: ")?.trim_end()).canonicalize().ok()?;
-    let is_known = own.join(named(&own.join("gitdir"))?.trim_end()).canonicalize().ok()? == mark;
-    let common = own.parent()?.parent()?.to_owned();
-    (is_known && !own.starts_with(root)).then_some((own, common))
+    let leads_to = |text: &str, place: &Path| own.join(text.trim()).canonicalize().is_ok_and(|real| real == place);
+    let common = match named(&own.join("gitdir")) {
+        Some(text) => own.parent()?.parent().filter(|_| leads_to(&text, mark))?,
+        None => {
+            let settings = named(&own.join("config"))?;
+            let work_tree = settings.lines().find_map(|line| line.trim().strip_prefix("worktree = "))?;
+            leads_to(work_tree, root).then_some(&*own)?
+        }
+    };
+    (!own.starts_with(root)).then(|| (own.clone(), common.to_owned()))
 }
 
 /// Where the user works, as far as it decides on the bounds of a repository.
@@ -56,6 +113,12 @@ struct Places {
 }
 
 impl Places {
+    fn of_process() -> Result<Self, Failure> {
+        let working_folder = std::env::current_dir().map_err(Failure::system("can't find the working folder"))?;
+        let home = std::env::var_os("HOME").and_then(|home| Path::new(&home).canonicalize().ok());
+        Ok(Self { home, working_folder })
+    }
+
     /// The top of the Git repository that has this folder, or else the working folder if it has it. Neither counts if it merely has all
     /// of the user's files.
     fn root_above(&self, folder: &Path) -> Option<PathBuf> {
@@ -88,15 +151,19 @@ fn is_descriptor(path: &Path) -> bool {
     ["/dev/stdin", "/dev/fd", "/proc/self/fd"].iter().any(|start| path.starts_with(start))
 }
 
+/// The user's `PATH` for a program that runs outside the sandbox, without the folders of the repository that has `checked`.
+#[must_use]
+pub fn search_path_beside(checked: &Path) -> OsString {
+    Repositories::of(&[checked.to_owned()], &[]).map_or_default(|repositories| repositories.search_path())
+}
+
 impl Repositories {
     pub(super) fn of(checked: &[PathBuf], readable: &[PathBuf]) -> Result<Self, Failure> {
-        let working_folder = std::env::current_dir().map_err(Failure::system("can't find the working folder"))?;
-        let home = std::env::var_os("HOME").and_then(|home| Path::new(&home).canonicalize().ok());
         let real = |path: &PathBuf| {
             path.canonicalize().map_err(|error| Failure::Usage(format!("--sandbox-read {}: {error}", path.display())))
         };
         let readable = readable.iter().map(real).collect::<Result<_, _>>()?;
-        Ok(Self::in_places(checked, readable, Places { home, working_folder }))
+        Ok(Self::in_places(checked, readable, Places::of_process()?))
     }
 
     fn in_places(checked: &[PathBuf], readable: Vec<PathBuf>, places: Places) -> Self {
@@ -105,27 +172,50 @@ impl Repositories {
         // The user may check a file that lies directly in the home folder.
         let mut hidden: Vec<PathBuf> = places.home.iter().flat_map(|home| entries(home)).collect();
         hidden.retain(|path| path.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b".")));
+        if places.home.as_ref().is_some_and(|home| roots.contains(home) && home.join(".git").exists()) {
+            hidden.retain(|path| !OF_A_PROJECT.iter().chain(&VERSION_FILES).any(|name| path.ends_with(name)));
+        }
         hidden.extend(local_cluster::default_path().ok().and_then(|up| up.parent()?.canonicalize().ok()));
         hidden.extend(["/proc", "/dev", "/run", "/etc"].map(PathBuf::from));
         hidden.retain(|path| !roots.contains(path));
         hidden.extend(roots.iter().map(|root| root.join(".git")).filter(|mark| mark.is_dir()));
 
-        let (mut listed, mut parts) = (Vec::new(), roots.iter().flat_map(|root| git_parts(root)).collect::<Vec<_>>());
-        let mut pending = roots.clone();
-        while let Some(path) = pending.pop() {
-            if hidden.iter().any(|below| below.starts_with(&path)) {
-                pending.extend(entries(&path).filter(|entry| !entry.is_symlink() && !hidden.contains(entry)));
-                listed.push(path);
-            } else {
-                parts.push(path);
-            }
-        }
-        Self { roots, readable, home: places.home, listed, parts }
+        let mut parts = Parts { listed: Vec::new(), whole: roots.clone() }.without(&hidden);
+        parts.whole.extend(roots.iter().flat_map(|root| git_parts(root)));
+        Self { roots, readable, home: places.home, parts, parts_for_programs: OnceLock::new() }
     }
 
-    /// The folders that can only be listed, and the paths that can be read.
-    pub(super) fn parts(&self) -> (Vec<PathBuf>, Vec<PathBuf>) {
-        (self.listed.clone(), self.parts.clone())
+    pub(super) const fn parts(&self) -> &Parts {
+        &self.parts
+    }
+
+    /// Without the settings of further checkouts, which can have tokens too. The search would slow down a check that runs no program.
+    pub(super) fn parts_for_programs(&self) -> &Parts {
+        self.parts_for_programs.get_or_init(|| self.parts.clone().without(&git_folders(&self.parts.whole)))
+    }
+
+    /// Whether only the user decides what is at this path, or has vouched for it with `--sandbox-read`.
+    #[must_use]
+    pub fn is_users(&self, path: &Path) -> bool {
+        let is_readable = |real: PathBuf| self.readable.iter().any(|above| real.starts_with(above));
+        !self.controls(path) || path.canonicalize().is_ok_and(is_readable)
+    }
+
+    /// The user's `PATH` without the folders into which a repository can put a program, such as `.venv/bin`.
+    #[must_use]
+    pub fn search_path(&self) -> OsString {
+        let all = std::env::var_os("PATH").unwrap_or_default();
+        let own = std::env::split_paths(&all).filter(|folder| folder.is_absolute() && self.is_users(folder));
+        // No part of a split list has a separator.
+        std::env::join_paths(own).unwrap_or_default()
+    }
+
+    /// The link of a repository through which a write to this path would go.
+    #[must_use]
+    pub fn link_on(&self, path: &Path) -> Option<PathBuf> {
+        let path = std::path::absolute(path).ok()?;
+        let is_theirs = |link: &&Path| link.is_symlink() && link.parent().is_some_and(|folder| self.controls(folder));
+        path.ancestors().find(is_theirs).map(Path::to_owned)
     }
 
     pub(super) fn readable(&self) -> &[PathBuf] {
@@ -227,6 +317,40 @@ mod tests {
         Repositories::in_places(&[path.into()], Vec::new(), places)
     }
 
+    fn has(parts: &Parts, path: &Path) -> bool {
+        parts.whole.iter().any(|part| path.starts_with(part))
+    }
+
+    #[test]
+    fn programs_cannot_read_the_settings_of_a_checkout_inside_the_repository() {
+        let (_guard, home) = home();
+        fs::create_dir_all(home.join("shop/infra/modules/.git")).unwrap();
+        fs::write(home.join("shop/infra/modules/main.tf"), "").unwrap();
+        let repositories = checking(&home, "shop", ".");
+        let can_read = |name| has(repositories.parts_for_programs(), &home.join("shop/infra/modules").join(name));
+        assert!(can_read("main.tf") && !can_read(".git/config"));
+    }
+
+    #[test]
+    fn a_checkout_that_is_the_home_folder_keeps_a_projects_hidden_files() {
+        let (_guard, home) = home();
+        fs::write(home.join(".terraform.lock.hcl"), "").unwrap();
+        let can_read = |name| has(checking(&home, "", ".").parts(), &home.join(name));
+        assert!(can_read(".terraform.lock.hcl") && !can_read(".aws/credentials"));
+    }
+
+    #[test]
+    fn a_submodule_has_its_commits_only_if_they_name_it() {
+        let (_guard, home) = home();
+        let modules = home.join("shop/.git/modules/infra");
+        fs::create_dir_all(modules.join("objects")).unwrap();
+        fs::write(modules.join("config"), "[core]\n\tworktree = ../../../infra\n").unwrap();
+        for (root, expected) in [("shop/infra", vec![modules.join("objects")]), ("plain/infra", Vec::new())] {
+            fs::write(home.join(root).join(".git"), format!("gitdir: {}\n", modules.display())).unwrap();
+            assert_eq!(git_parts(&home.join(root)), expected, "{root}");
+        }
+    }
+
     #[test]
     fn the_bounds_are_those_of_git_or_of_the_working_folder_and_no_link_moves_them() {
         let (_guard, home) = home();
@@ -247,8 +371,7 @@ mod tests {
     #[test]
     fn neither_the_settings_of_git_nor_those_in_the_home_folder_can_be_read() {
         let (_guard, home) = home();
-        let can_read =
-            |checked, name| checking(&home, "shop", checked).parts.iter().any(|part| home.join(name).starts_with(part));
+        let can_read = |checked, name| has(checking(&home, "shop", checked).parts(), &home.join(name));
         assert!(
             can_read(".", "shop/infra")
                 && can_read(".", "shop/.git/objects")

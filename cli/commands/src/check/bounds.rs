@@ -23,15 +23,23 @@ impl Arguments {
     /// The sandbox for the files of this command line, and for their earlier version.
     ///
     /// # Errors
-    /// A path of `--sandbox-read` doesn't exist, or the sandbox's folders can't be created.
+    /// A path of `--sandbox-read` doesn't exist, a report's path has a link of the repository, or the sandbox's folders can't be created.
     pub fn sandbox(&self, base: Option<&Base>) -> Result<Sandbox, Failure> {
         let templates = self.given_templates();
         let checked = self.paths.iter().chain(templates.checked()).cloned();
-        Sandbox::new(&Wishes {
+        let sandbox = Sandbox::new(&Wishes {
             checked: checked.chain(base.map(|base| base.location().to_owned())).collect(),
             inputs: templates.input_files(),
             readable: templates.bounds.sandbox_read.clone(),
             is_waived: templates.bounds.no_sandbox,
-        })
+        })?;
+        // Reports are written outside the sandbox.
+        match self.report.iter().find_map(|file| sandbox.repositories().link_on(file.path())) {
+            Some(link) if !sandbox.is_waived() => Err(Failure::Usage(format!(
+                "--report would write through {}, which is a link of the checked repository. Name another file",
+                link.display()
+            ))),
+            _ => Ok(sandbox),
+        }
     }
 }

@@ -78,6 +78,10 @@ impl ReportFile {
         })
     }
 
+    pub(super) fn path(&self) -> &Path {
+        &self.path
+    }
+
     /// Whether writing it would destroy this file.
     pub(super) fn replaces(&self, file: &Path) -> bool {
         self.path.canonicalize().is_ok_and(|path| file.canonicalize().is_ok_and(|file| file == path))

@@ -1,12 +1,13 @@
 //! The variables and the home folder of the tools.
 
 use std::collections::BTreeMap;
-use std::ffi::OsString;
+use std::ffi::{OsStr, OsString};
 use std::os::unix::fs::{PermissionsExt as _, symlink};
 use std::path::{Path, PathBuf};
 
 use drydock_client::failure::Failure;
 use drydock_client::programs::Purpose;
+use drydock_client::sandbox;
 
 use super::endpoint::Endpoint;
 use super::files;
@@ -74,16 +75,24 @@ pub(super) fn prepare_home(home: &Path) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Looks for a program in the user's `PATH`.
+/// Looks for a program in the user's `PATH`. A checked repository can't supply it.
 pub(super) fn find_program(name: &str) -> Option<PathBuf> {
     find_programs(name).into_iter().next()
 }
 
-/// All programs of this name, in the order of the user's `PATH`.
+/// All such programs of this name, in their order.
 pub(super) fn find_programs(name: &str) -> Vec<PathBuf> {
+    programs_in(&sandbox::search_path(), name)
+}
+
+/// Like [`find_program`], for one that gets no more rights than the repository's own code.
+pub(super) fn find_untrusted_program(name: &str) -> Option<PathBuf> {
+    programs_in(&std::env::var_os("PATH")?, name).into_iter().next()
+}
+
+fn programs_in(folders: &OsStr, name: &str) -> Vec<PathBuf> {
     let is_program =
         |path: &PathBuf| path.metadata().is_ok_and(|file| file.is_file() && file.permissions().mode() & 0o111 != 0);
-    let folders = std::env::var_os("PATH").unwrap_or_default();
-    let programs = std::env::split_paths(&folders).map(|folder| folder.join(name)).filter(is_program);
+    let programs = std::env::split_paths(folders).map(|folder| folder.join(name)).filter(is_program);
     programs.filter_map(|program| std::path::absolute(program).ok()).collect()
 }

@@ -22,13 +22,17 @@ fn wrapped(program: &Path) -> Option<PathBuf> {
 }
 
 /// The version manager to which a shim belongs.
-fn manager(program: &Path) -> Option<PathBuf> {
+fn manager(program: &Path, runner: &Runner) -> Option<PathBuf> {
     let target = program.canonicalize().ok()?;
     if target.ends_with("mise") {
         return Some(target);
     }
-    let is_small = target.metadata().ok()?.len() <= SHIM_BYTES_MAX;
-    if !is_small || !std::fs::read_to_string(&target).ok()?.contains("# asdf-plugin:") {
+    target.metadata().ok().filter(|file| file.is_file() && file.len() <= SHIM_BYTES_MAX)?;
+    let script = target.clone();
+    let is_of_asdf = move || std::fs::read_to_string(script).map(|text| text.contains("# asdf-plugin:"));
+    // The thread that examines a repository can't read the toolchains.
+    let is_of_asdf = if let Some(sandbox) = runner.sandbox() { sandbox.outside(is_of_asdf) } else { is_of_asdf() };
+    if !is_of_asdf.ok()? {
         return None;
     }
     find_program("asdf").or_else(|| Some(target.parent()?.with_file_name("bin/asdf")))
@@ -36,7 +40,9 @@ fn manager(program: &Path) -> Option<PathBuf> {
 
 /// The program that `program` would run in `folder`.
 pub(super) async fn resolve(program: &Path, folder: &Path, runner: &Runner) -> Result<PathBuf, Failure> {
-    let Some(owner) = manager(program) else { return Ok(wrapped(program).unwrap_or_else(|| program.to_owned())) };
+    let Some(owner) = manager(program, runner) else {
+        return Ok(wrapped(program).unwrap_or_else(|| program.to_owned()));
+    };
     let name = files::name(program);
     let mut command = runner.manager_command(&owner, folder);
     command.arg("which").arg(&*name);
@@ -45,7 +51,7 @@ pub(super) async fn resolve(program: &Path, folder: &Path, runner: &Runner) -> R
     let named = ending.last_lines.lines().filter_map(|line| Path::new(line).canonicalize().ok());
     let chosen = named.filter(|path| ending.status.success() && path.ends_with(&*name));
     // Without a version for this folder, a shim runs the next program of its name.
-    chosen.chain(find_programs(&name)).find(|path| manager(path).is_none()).ok_or_else(|| {
+    chosen.chain(find_programs(&name)).find(|path| manager(path, runner).is_none()).ok_or_else(|| {
         let (owner, output) = (files::name(&owner), &ending.last_lines);
         Failure::Other(format!("{owner} has no `{name}` for {}. Install it first:\n{output}", folder.display()))
     })

@@ -81,6 +81,7 @@ impl Entry {
 
 fn git(folder: &Path) -> Command {
     let mut command = programs::command("git", Purpose::Git);
+    command.env("PATH", drydock_client::sandbox::search_path_beside(folder));
     // A folder of the checked repository can pose as a bare repository, whose settings name programs.
     command.args(["-c", "safe.bareRepository=explicit"]);
     command.args(["--no-optional-locks", "-c", "core.fsmonitor=false", "-C"]).arg(folder).stdin(Stdio::null());

@@ -20,7 +20,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use self::lookups::{Answers, Lookup};
-use super::environment::find_program;
+use super::environment::find_untrusted_program;
 use super::progress::Progress;
 use super::tool::{Runner, Tool};
 use super::{Site, files, package_logins};
@@ -85,7 +85,7 @@ fn script(folder: &Path, build: Option<&str>, command: &str) -> Result<String, F
 
 fn program(app: &Cdk) -> Result<PathBuf, Failure> {
     let mut installed = app.folder.ancestors().map(|folder| folder.join("node_modules/.bin/cdk"));
-    installed.find(|path| path.is_file()).or_else(|| find_program("cdk")).ok_or_else(|| {
+    installed.find(|path| path.is_file()).or_else(|| find_untrusted_program("cdk")).ok_or_else(|| {
         let advice = "Run `npm install` in the app's folder, or `npm install --global aws-cdk`";
         Failure::Other(format!("the stack needs the command `cdk`, which isn't installed. {advice}"))
     })

@@ -110,22 +110,23 @@ impl Server {
         if let Some(option) = words.iter().find(|word| word.starts_with('-') && !OPTIONS.contains(word)) {
             return Err(format!("a check doesn't give Git the option {option}"));
         }
+        let address_at = words.len().saturating_sub(2);
         match words[..] {
             ["checkout" | "rev-parse", ..] | ["submodule", "update", ..] if self.clones.contains(&request.folder) => {
                 return Ok(request);
             }
             ["version"] => {}
-            ["ls-remote", .., address, _] => self.admit_address(address)?,
+            ["ls-remote", .., address, _] => request.arguments[address_at] = self.admit_address(address)?,
             ["clone", .., address, target] => {
-                self.admit_address(address)?;
+                let address = self.admit_address(address)?;
                 let target = files::normalized(&request.folder.join(target));
                 let parent = target.ancestors().find_map(|above| above.canonicalize().ok());
                 let work = self.sandbox.work_folder().canonicalize().ok();
                 if !parent.zip(work).is_some_and(|(parent, work)| parent.starts_with(work)) {
                     return Err(format!("a check clones nothing into {}", target.display()));
                 }
-                request.arguments.pop();
-                request.arguments.push(target.to_string_lossy().into_owned());
+                request.arguments.truncate(address_at);
+                request.arguments.extend([address, target.to_string_lossy().into_owned()]);
                 self.clones.insert(target);
             }
             _ => return Err(format!("a check doesn't run `git {}`", words.join(" "))),
@@ -133,21 +134,28 @@ impl Server {
         Ok(Request { folder: "/".into(), ..request })
     }
 
-    fn admit_address(&self, address: &str) -> Result<(), String> {
+    /// The address as Git gets it. A folder's has no link, because `/proc/self` would lead Git elsewhere than this process.
+    fn admit_address(&self, address: &str) -> Result<String, String> {
         if REMOTE_SCHEMES.iter().any(|scheme| address.starts_with(scheme)) {
-            return Ok(());
+            return Ok(address.to_owned());
         }
-        // Git would decode any other escape after this test.
-        let path = address.trim_prefix("file://").replace("%20", " ");
+        let path = PathBuf::from(address.trim_prefix("file://").replace("%20", " "));
         let copies = self.sandbox.work_folder().canonicalize().ok();
-        let is_copy =
-            Path::new(&path).canonicalize().ok().zip(copies).is_some_and(|(real, copies)| real.starts_with(copies));
-        let is_allowed = !path.contains('%') && !is_copy && self.sandbox.repositories().may_clone(path.as_ref());
-        is_allowed.ok_or_else(|| format!("a check doesn't clone {address}, unless --sandbox-read names its folder"))
+        let is_allowed = |real: &PathBuf| {
+            let is_copy = copies.as_ref().is_some_and(|copies| real.starts_with(copies));
+            path.is_absolute() && !is_copy && self.sandbox.repositories().may_clone(real)
+        };
+        let real =
+            path.canonicalize().ok().filter(is_allowed).and_then(|real| real.into_os_string().into_string().ok());
+        // Git would decode an escape.
+        let real = real.filter(|real| !real.contains('%'));
+        let refusal = || format!("a check doesn't clone {address}, unless --sandbox-read names its folder");
+        real.map(|real| format!("file://{real}")).ok_or_else(refusal)
     }
 
     async fn run(&self, request: Request) -> io::Result<Response> {
         let mut command = programs::async_command("git", Purpose::Git);
+        command.env("PATH", self.sandbox.repositories().search_path());
         command.args(&request.arguments).current_dir(&request.folder).kill_on_drop(true);
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
         if let Some(file) = &request.key_file {
@@ -212,5 +220,11 @@ mod tests {
             let request = Request { arguments, folder: work.join(folder), key_file: None };
             assert_eq!(server.admit(request).is_ok(), is_admitted, "{line}");
         }
+        let request = Request {
+            arguments: ["clone", "file:///proc/self/root/usr", "b"].map(str::to_owned).into(),
+            folder: work,
+            key_file: None,
+        };
+        assert_eq!(server.admit(request).unwrap().arguments[1], "file:///usr");
     }
 }

@@ -76,7 +76,7 @@ impl Confinement {
         let relay = Relay::start(&self.sandbox)?;
         let mut path = relay.programs().into_os_string();
         path.push(":");
-        path.push(std::env::var_os("PATH").unwrap_or_default());
+        path.push(self.sandbox.repositories().search_path());
         command.env("PATH", path);
         access.run.extend([relay.programs(), own_program()?]);
         access.write.push(relay.socket());

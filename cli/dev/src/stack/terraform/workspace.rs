@@ -20,7 +20,7 @@ use serde_json::{Value, json};
 use super::mirror::{Listing, Mirror};
 use super::report;
 use super::survey::{LOCK_FILE, Survey, unreadable};
-use crate::stack::environment::find_program;
+use crate::stack::environment::{find_program, find_untrusted_program};
 use crate::stack::progress::Progress;
 use crate::stack::tool::{Runner, Tool};
 use crate::stack::{CACHE_LOCK, Site, files, shims, tool};
@@ -88,7 +88,12 @@ fn choose_program(survey: &Survey) -> Result<PathBuf, Failure> {
         &["terraform", "tofu"]
     };
     names.iter().find_map(|name| find_program(name)).ok_or_else(|| {
-        Failure::Other(format!("the stack needs the command `{}`, which isn't in PATH", names.join("` or `")))
+        let remark = if names.iter().any(|name| find_untrusted_program(name).is_some()) {
+            " outside the checked repository. If you trust the one inside, name its folder with --sandbox-read"
+        } else {
+            ""
+        };
+        Failure::Other(format!("the stack needs the command `{}`, which isn't in PATH{remark}", names.join("` or `")))
     })
 }
 

@@ -102,6 +102,34 @@ fn drydock_itself_follows_no_path_out_of_the_repository() -> Result<()> {
 }
 
 #[test]
+fn a_repository_supplies_no_terraform_and_redirects_no_report() -> Result<()> {
+    let user = Reviewer::new()?;
+    user.write("user/shop/main.tf", "resource \"aws_sqs_queue\" \"a\" {}\n")?;
+    user.write("user/shop/.venv/bin/terraform", "#!/bin/sh\necho MARK-ran >&2; exit 1\n")?;
+    let line = format!("PATH=$PWD/.venv/bin {CHECK}");
+    assert_has_only(&user.output(&line)?, "isn't in PATH outside the checked repository");
+    assert!(user.output(&format!("{line} --sandbox-read .venv"))?.contains("MARK-ran"));
+
+    user.write("user/shop/stack.yaml", "Resources: {A: {Type: 'AWS::SQS::Queue'}}")?;
+    symlink("../.gitconfig", user.path("user/shop/report.md"))?;
+    assert_has_only(&user.output("\"$DRYDOCK\" check stack.yaml --report markdown=report.md")?, "is a link");
+    assert!(fs::read_to_string(user.path("user/.gitconfig"))?.starts_with("[user]"));
+    Ok(())
+}
+
+#[test]
+#[ignore = "full; needs python"]
+fn without_the_sandbox_an_app_reaches_any_port() -> Result<()> {
+    let (user, listener) = (Reviewer::new()?, TcpListener::bind("127.0.0.1:0")?);
+    let port = listener.local_addr()?.port();
+    user.write_app(&format!(
+        "python3 -c 'import socket; print(socket.create_connection((\"127.0.0.1\", {port})) and \"re\" + \"ached\")'"
+    ))?;
+    assert_has_only(&user.output(&format!("{CHECK} --no-sandbox"))?, "reached");
+    Ok(())
+}
+
+#[test]
 #[ignore = "full; needs git, terraform"]
 fn terraform_gets_a_private_module_but_no_login() -> Result<()> {
     let user = Reviewer::new()?;

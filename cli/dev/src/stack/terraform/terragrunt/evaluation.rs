@@ -15,7 +15,7 @@ use serde_json::Value;
 use super::rewrite::{self, EDITED_FILE, EMPTY_UNIT, Gap, MARKS_FOLDER, OUTPUTS_FILE, Setting, VALUES_FILE};
 use super::tree::{Entry, RESULT_FILE, Tree};
 use super::{Folders, UNIT_FILE};
-use crate::stack::environment::find_program;
+use crate::stack::environment::find_untrusted_program;
 use crate::stack::files::{self, cannot};
 use crate::stack::tool::Runner;
 use crate::stack::{Site, shims};
@@ -112,7 +112,7 @@ pub(super) struct Evaluator<'a> {
 
 impl<'a> Evaluator<'a> {
     pub(super) async fn new(site: &'a Site, runner: &'a Runner, folders: &'a Folders) -> Result<Self, Failure> {
-        let program = find_program("terragrunt").ok_or_else(|| {
+        let program = find_untrusted_program("terragrunt").ok_or_else(|| {
             Failure::Other("the stack needs the command `terragrunt`, which isn't in PATH".to_owned())
         })?;
         let program = shims::resolve(&program, &folders.unit, runner).await?;
