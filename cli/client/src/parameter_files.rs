@@ -17,6 +17,7 @@ use crate::load::complaint::render;
 use crate::load::request::read_text;
 use crate::load::tree::{Member, Node, Position, Value};
 use crate::load::{Complaint, LoadError, invisible, json, yaml};
+use crate::output::secrets;
 
 /// An empty file is usually the result of a step that has failed, and the AWS CLI refuses it too.
 const EMPTY: &str = "the file is empty: write [] if there are no parameters";
@@ -41,6 +42,10 @@ pub fn read(path: &Path) -> Result<BTreeMap<String, String>, Failure> {
     let (name, text) = read_lines(path)?;
     parse(path, &text).map_err(|complaint| {
         let culprit = invisible::culprit(&text, |text| Vec::from_iter(parse(path, text).err()));
+        // The reader of JSON quotes a word that it doesn't expect.
+        if has_extension(path, "json") && json::parse(&text).is_err() {
+            text.lines().for_each(secrets::learn_from_broken);
+        }
         wrong(&name, culprit.unwrap_or(complaint))
     })
 }

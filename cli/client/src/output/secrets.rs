@@ -6,6 +6,7 @@ use std::sync::{PoisonError, RwLock};
 use drydock_cloudformation::placeholder::is_placeholder;
 use drydock_words::findings::printable_lines;
 use drydock_words::mask::Mask;
+use drydock_words::secrets::is_likely_secret;
 use serde_json::Value;
 
 static MASK: RwLock<Mask> = RwLock::new(Mask::new());
@@ -14,6 +15,15 @@ static MASK: RwLock<Mask> = RwLock::new(Mask::new());
 pub fn learn(values: impl IntoIterator<Item = impl AsRef<str>>) {
     let real: Vec<_> = values.into_iter().filter(|value| !is_placeholder(value.as_ref())).collect();
     MASK.write().unwrap_or_else(PoisonError::into_inner).extend(real);
+}
+
+/// Masks what may be a secret in a line of assignments that can't be parsed, because its error quotes it.
+pub fn learn_from_broken(line: &str) {
+    let bare =
+        |text: &str| text.trim_matches(|letter: char| letter.is_whitespace() || "\"'{}[]".contains(letter)).to_owned();
+    let pairs = line.split(',').map(|part| part.split_once(['=', ':']).unwrap_or(("", part)));
+    let pairs = pairs.map(|(name, value)| (bare(name), bare(value)));
+    learn(pairs.filter(|(name, value)| is_likely_secret(name, value)).map(|(_, value)| value));
 }
 
 /// All values so far.

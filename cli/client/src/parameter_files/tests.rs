@@ -54,6 +54,12 @@ fn every_form_gives_the_same_parameters_with_any_line_ends() {
 }
 
 #[test]
+fn the_error_of_malformed_json_is_shown_without_the_value() {
+    let error = secrets::shown(&read_files(&[("p.json", r#"{"Pw": Zq7unquoted}"#)]).unwrap_err());
+    assert!(error.contains("p.json:1:8: malformed JSON") && !error.contains("Zq7"), "{error}");
+}
+
+#[test]
 fn a_value_is_what_its_own_tool_makes_of_it() {
     for (name, text, value) in [
         ("a.env", "A=Basic YQ==", "Basic YQ=="),

@@ -1,6 +1,9 @@
 //! Has the values masked that Terraform calls sensitive: those that a configuration declares, and those that a state marks.
 
+use std::path::Path;
+
 use drydock_client::failure::Failure;
+use drydock_client::load::request::read_text;
 use drydock_client::output::secrets;
 use drydock_terraform::{Configuration, Sensitive};
 use drydock_words::secrets::{is_likely_secret, leaves, likely_secrets, names_secret};
@@ -97,6 +100,18 @@ fn is_credential(attribute: &str) -> bool {
     attribute.ends_with("password") || ["auth_token", "private_key_pem", "secret", "secret_string"].contains(&attribute)
 }
 
+/// Terraform's errors quote the lines of a file of variables that it can't use, whichever variables those set.
+pub(super) fn learn_unusable(file: &Path) {
+    // Terraform reports a file that can't be read.
+    let Ok((_, text)) = read_text(file) else { return };
+    let values = drydock_terraform::read_variables(&files::name(file), &text).ok();
+    let is_unusable = |line: &&str| {
+        let name = line.split('=').next().unwrap_or_default().trim();
+        values.as_ref().is_none_or(|values| values.get(name).is_some_and(Value::is_null))
+    };
+    text.lines().filter(is_unusable).for_each(secrets::learn_from_broken);
+}
+
 /// Call this before any value is invented.
 pub(super) fn learn_declared(configuration: &Configuration, site: &Site) -> Result<(), Failure> {
     let Sensitive { variables, results } = configuration.sensitive();
@@ -122,6 +137,21 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn the_values_on_the_lines_that_terraform_will_quote_are_masked() {
+        let folder = tempfile::tempdir().unwrap();
+        for (name, text) in [
+            ("open.tfvars", "pw = \"Zq7-unclosed\n"),
+            ("bare.tfvars", "image = \"Shop-image1\"\npw = Zq7unquoted\n"),
+            ("bare.tfvars.json", r#"{"stage": "test", "pw": Zq7injson}"#),
+        ] {
+            std::fs::write(folder.path().join(name), text).unwrap();
+            learn_unusable(&folder.path().join(name));
+            assert!(!secrets::shown(text).contains("Zq7"), "{}", secrets::shown(text));
+        }
+        assert_eq!(secrets::shown("Shop-image1 test"), "Shop-image1 test");
+    }
 
     #[test]
     fn a_state_gives_its_secrets_and_not_the_settings_beside_them() {

@@ -118,6 +118,7 @@ impl<'a> Workspace<'a> {
         let runner = Runner::open(site).await?;
         let mut reader = Reader::default();
         let survey = Survey::of(stack, &mut reader)?;
+        survey.variable_files(stack)?.iter().for_each(|file| super::sensitive::learn_unusable(file));
         let program = choose_program(&survey)?;
         // A module that Terragrunt's settings have produced is outside the project.
         let folder = if survey.root.starts_with(&runner.folder) { &site.project_folder } else { &survey.root };
