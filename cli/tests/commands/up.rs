@@ -347,6 +347,32 @@ fn another_controllers(disk: &Path) {
 /// Two of three are enough, and the third is made anew: whoever runs `up` has no other hand to do it with.
 #[test]
 #[ignore = "full"]
+fn a_backup_outlives_its_folder_and_starts_in_a_new_one() {
+    let (_keep, folder) = folder();
+    let [data, first, backup] = ["", "controller-1", "backup"].map(|name| folder.join(name).display().to_string());
+    let run = |words: &[&str]| {
+        let ran = drydock(&folder, words);
+        assert_eq!(ran.code, 0, "{ran:?}");
+        ran.out
+    };
+    let mut up = Up::start(&folder, &["--api-port", "0", "--instances", "0"]);
+    up.says("Ctrl-C stops everything");
+    run(&["cluster", "create", "kept"]);
+    run(&["controller", "backup", &backup]);
+    up.stop();
+    for words in
+        [&["down", "--volumes", "--data-dir", &data][..], &["controller", "restore", "--data-dir", &first, &backup]]
+    {
+        assert!(command(words).output().unwrap().status.success(), "{words:?}");
+    }
+    let mut up = Up::start(&folder, &["--api-port", "0", "--instances", "0"]);
+    up.says("Ctrl-C stops everything");
+    assert!(run(&["cluster", "list"]).contains("kept"));
+    up.stop();
+}
+
+#[test]
+#[ignore = "full"]
 fn a_controller_that_lost_its_disk_is_replaced() {
     let (_keep, folder) = folder();
     let mut up = Up::start(&folder, &["--api-port", "0", "--instances", "0"]);

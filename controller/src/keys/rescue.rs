@@ -7,8 +7,7 @@ use drydock_controller_hooks::host::vault::{Vault, VaultError};
 use drydock_proto::control::ServiceProblem;
 use drydock_state::damage::DAMAGE;
 
-/// The end of the name of the copy beside the key file. The file itself stays as it is, because its operator may be editing it.
-const COPY: &str = "rescued";
+use crate::config::KEY_RESCUED;
 
 #[derive(Debug)]
 pub(crate) struct Rescue {
@@ -25,9 +24,10 @@ impl Rescue {
         self.fault.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Keeps a copy of the keys for as long as their file has a `failure`. Blocks on the disk.
+    /// Keeps a copy of the keys for as long as their file has a `failure`. The file stays as it is, because its operator may be editing it.
+    /// Blocks on the disk.
     pub(super) fn follow(&self, vault: &Vault, failure: Option<&VaultError>) {
-        let (copy, keys) = (vault.file().with_added_extension(COPY), vault.export());
+        let (copy, keys) = (vault.file().with_added_extension(KEY_RESCUED), vault.export());
         let Some(failure) = failure.filter(|_| !vault.is_empty()) else {
             if self.fault().take().is_some() {
                 // It may not have been written, or a controller with the same key file has removed it.
@@ -37,7 +37,10 @@ impl Rescue {
         };
         let is_there = std::fs::read(&copy).is_ok_and(|bytes| bytes == keys.as_bytes());
         let remedy = match if is_there { Ok(()) } else { drydock_tls::write_private(&copy, keys.as_bytes()) } {
-            Ok(()) => format!("It has saved its keys in {}: put those lines into the key file.", copy.display()),
+            Ok(()) => format!(
+                "It has saved its keys in {}: move that file to the key file's place, with any keys that you were adding.",
+                copy.display()
+            ),
             Err(error) => format!("Put your own copy back, because it can't save its keys: {error}."),
         };
         let name = &self.controller;

@@ -10,6 +10,7 @@ use drydock_client::client::{Client, Kind};
 use drydock_client::failure::Failure;
 use drydock_client::output::Table;
 use drydock_client::output::reminder::Reminder;
+use drydock_controller::config::KEY_RESCUED;
 use drydock_controller::config::make_secrets_key;
 use drydock_controller::recovery::is_used;
 use drydock_model::cidr::Cidr;
@@ -218,6 +219,13 @@ impl Children {
     fn secrets_key(&self) -> Result<PathBuf, Failure> {
         let file = self.folder.join(SECRETS_KEY);
         if !file.exists() && self.layout.controllers.iter().any(|place| is_used(&self.folder.join(&place.name))) {
+            let rescued = file.with_added_extension(KEY_RESCUED);
+            if rescued.exists() {
+                let (file, rescued) = (file.display(), rescued.display());
+                return Err(Failure::Other(format!(
+                    "{file} is missing. A controller has saved it as {rescued}: rename that"
+                )));
+            }
             return Err(Failure::Other(format!(
                 "{} is missing, and the cluster's data can't be read without that key. Put the file back, or delete the data with \
                  `drydock down --volumes`",

@@ -40,7 +40,8 @@ pub(super) fn remove_folder(folder: &Path) -> Result<bool, Failure> {
 
 /// Whether the key for secrets stays, because it may be the only one that restores a backup.
 pub(super) fn keeps_key(folder: &Path) -> bool {
-    folder.join(SECRETS_KEY).with_added_extension(KEY_HAS_BACKUPS).exists()
+    let key = folder.join(SECRETS_KEY);
+    key.exists() && key.with_added_extension(KEY_HAS_BACKUPS).exists()
 }
 
 fn entries(folder: &Path) -> Result<Vec<PathBuf>, Failure> {

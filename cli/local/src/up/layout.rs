@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 
 use drydock_client::failure::Failure;
 use drydock_client::local_cluster::AWS_PORT_DEFAULT;
+use drydock_controller::recovery::is_used;
 use drydock_node_agent::config::FLEET_MAX;
 use drydock_state::quotas::INSTANCES_A_CLUSTER_MAX;
 use serde::{Deserialize, Serialize};
@@ -262,7 +263,7 @@ impl DataDir {
         let layout = match std::fs::read(&file) {
             Ok(bytes) => self.changed(self.read(&file, &bytes)?, wishes, &mut notes)?,
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
-                let layout = fresh(wishes)?;
+                let layout = fresh(&Wishes { controllers: self.first_controllers(wishes)?, ..wishes.clone() })?;
                 // Before the ports are written down: another run could never choose others.
                 for (ip, port) in layout.ports() {
                     TcpListener::bind((ip, port)).map_err(|error| taken(ip, port, &error))?;
@@ -273,6 +274,19 @@ impl DataDir {
         };
         layout.write(&self.path)?;
         Ok((layout, notes))
+    }
+
+    /// A backup may have been restored into a new folder. Empty controllers beside that one would outvote and replace it.
+    fn first_controllers(&self, wishes: &Wishes) -> Result<Option<u16>, Failure> {
+        let [first, second] = [1, 2].map(|number| self.path.join(format!("controller-{number}")));
+        match wishes.controllers {
+            wanted if !is_used(&first) || is_used(&second) => Ok(wanted),
+            None | Some(1) => Ok(Some(1)),
+            Some(_) => Err(Failure::Usage(format!(
+                "{} has a cluster of one controller; leave --controllers out",
+                first.display()
+            ))),
+        }
     }
 
     fn read(&self, file: &Path, bytes: &[u8]) -> Result<Layout, Failure> {
