@@ -10,6 +10,7 @@ mod loader;
 mod managed;
 mod outages;
 mod pace;
+mod parameters;
 mod pictures;
 mod regions;
 mod rehearsals;
