@@ -21,6 +21,7 @@ use drydock_model::browsers::PublicNames;
 use drydock_state::Outcome;
 use futures_util::future::join_all;
 use tokio::sync::oneshot;
+use tokio_util::task::AbortOnDropHandle;
 
 use crate::access::Access;
 use crate::access::audit::Audit;
@@ -129,8 +130,10 @@ impl Core {
 
     /// What it looks at all the time beside its work; never ends.
     pub(crate) async fn watch(&self) -> Infallible {
+        // On a task of its own, because a long step of another loop is no standstill of the process.
+        let core = self.arc();
+        let _heartbeat = AbortOnDropHandle::new(tokio::spawn(async move { core.standstill.watch(&core.clock).await }));
         tokio::select! {
-            never = self.standstill.watch(&self.clock) => never,
             never = peer_watch::watch(self) => never,
             never = crate::membership::clock_watch::follow_state(self) => never,
             never = self.run_services() => never,
