@@ -80,6 +80,11 @@ fn check_file(bytes: &[u8], number: u64, path: &Path, newest: bool) -> Result<Op
         None if newest => (0, signature(number)),
         None => return Err(StoreError::corrupt(at(0), "the file's header can't be read, and a newer file follows")),
     };
+    // The header has no checksum, and raft-engine would fill gigabytes of memory with padding for a damaged alignment.
+    let alignment_at = MAGIC.len() + 8;
+    if offset > alignment_at && u64_at(bytes, alignment_at) != Some(0) {
+        return Err(StoreError::corrupt(at(alignment_at), "the file's header has an alignment, which no log has"));
+    }
     if offset > 0 {
         while let Some(length) = batch_at(bytes, offset, signature) {
             offset += length;
@@ -158,4 +163,16 @@ pub(super) fn forget_torn(dir: &Path) -> Result<(), StoreError> {
         }
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{MAGIC, check_file};
+
+    #[test]
+    fn a_flipped_bit_in_the_alignment_is_refused() {
+        let header = |alignment: u64| [MAGIC, &2_u64.to_be_bytes(), &alignment.to_be_bytes()].concat();
+        let is_refused = |alignment| check_file(&header(alignment), 1, "log".as_ref(), true).is_err();
+        assert!(!is_refused(0) && (0..64).all(|bit| is_refused(1 << bit)));
+    }
 }
