@@ -195,7 +195,7 @@ proptest! {
 #[test]
 fn the_page_on_throttling_has_this_table() {
     const HEAD: &str = "| group | operations | burst | tokens a second |\n|---|---|---|---|\n";
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/throttling.md");
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/throttling.md");
     let page = std::fs::read_to_string(path).unwrap();
     let (before, rest) = page.split_once(HEAD).unwrap();
     let (_, after) = rest.split_once("\n\n").unwrap();

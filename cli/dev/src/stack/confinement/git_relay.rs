@@ -221,7 +221,7 @@ mod tests {
             assert_eq!(server.admit(request).is_ok(), is_admitted, "{line}");
         }
         let request = Request {
-            arguments: ["clone", "file:///proc/self/root/usr", "b"].map(str::to_owned).into(),
+            arguments: ["clone", "file:///usr/lib/..", "b"].map(str::to_owned).into(),
             folder: work,
             key_file: None,
         };
