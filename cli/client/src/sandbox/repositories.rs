@@ -204,7 +204,8 @@ impl Repositories {
     /// The user's `PATH` without the folders into which a repository can put a program, such as `.venv/bin`.
     #[must_use]
     pub fn search_path(&self) -> OsString {
-        let all = std::env::var_os("PATH").unwrap_or_default();
+        // The C library searches these for a program if there is no such variable.
+        let all = std::env::var_os("PATH").unwrap_or_else(|| "/bin:/usr/bin".into());
         let own = std::env::split_paths(&all).filter(|folder| folder.is_absolute() && self.is_users(folder));
         // No part of a split list has a separator.
         std::env::join_paths(own).unwrap_or_default()
