@@ -22,7 +22,9 @@ left_to_full_run=(chromium)
 # Inputs that lie beside the checkout.
 has_definitions() { [ -d "$DRYDOCK_TEST_DEFINITIONS" ]; }
 has_stacks() { [ -d "$DRYDOCK_TEST_STACKS" ]; }
-has_releases() { [ -d "$DRYDOCK_TEST_RELEASED" ] && type xz curl && has_boto3 && has_faketime; }
+has_releases() {
+    [ -d "$DRYDOCK_TEST_RELEASED" ] && type xz curl && has_boto3 && has_faketime && is_installed "$plugin_tools" "${plugin_packages[@]}"
+}
 
 # Rights.
 has_root() { unshare --mount --net --pid --fork ip link set lo up; }

@@ -313,6 +313,7 @@ install_aws() {
 install_releases() {
     need_package xz xz-utils
     install_faketime
+    install_plugin_tools
     provide boto3
 }
 
