@@ -69,6 +69,7 @@ mod public;
 pub(crate) mod published;
 mod router;
 pub(crate) mod routes;
+mod subpaths;
 mod target;
 mod usage;
 pub mod user;

@@ -5,9 +5,13 @@ use std::sync::atomic::Ordering;
 use bollard::models::ContainerCreateBody;
 use bollard::query_parameters::CreateContainerOptionsBuilder;
 use drydock_engine::{RuntimeError, TaskSpec};
+use drydock_model::arn::short_name;
 
 use super::complaints::Complaint;
-use super::{DockerRuntime, LABEL_FOLDER, LABEL_INSTANCE, LABEL_TASK, Made, binds, connection, create, error, failed};
+use super::subpaths::{self, Subpaths};
+use super::{
+    DockerRuntime, LABEL_FOLDER, LABEL_INSTANCE, LABEL_TASK, Made, binds, connection, create, error, failed, volume,
+};
 
 impl DockerRuntime {
     /// Creates a container, or finds the one that an earlier try made.
@@ -20,7 +24,14 @@ impl DockerRuntime {
         body.labels.get_or_insert_default().insert(LABEL_FOLDER.to_owned(), self.place.clone());
         let options = Some(CreateContainerOptionsBuilder::default().name(name).build());
         let host = body.host_config.get_or_insert_default();
-        let _postponed = binds::translate(self, host).await?;
+        let efs = self.settings.efs_folder.as_deref().and_then(|folder| std::path::absolute(folder).ok());
+        let has_subpaths = self.docker.client_version().minor_version >= subpaths::API_MINOR_MIN;
+        let subpaths = efs.filter(|_| has_subpaths).map(|all| Subpaths::of(host, &all));
+        let postponed = binds::translate(self, host).await?;
+        // A folder that is still to be moved counts as in use only while a bind names it.
+        if let Some(subpaths) = subpaths.filter(|_| postponed.folders.is_empty()) {
+            subpaths.confine(host, &volume::prefix(short_name(task_arn)), &volume::labels(self, task_arn));
+        }
         host.storage_opt.take_if(|_| self.boundless.load(Ordering::Relaxed));
         let bound = host.storage_opt.is_some().then(|| body.clone());
         let mut created = self.docker.create_container(options.clone(), body).await;

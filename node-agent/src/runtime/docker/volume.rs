@@ -71,8 +71,14 @@ fn managed_folder(all: &Path, name: &str) -> std::io::Result<PathBuf> {
 }
 
 /// How the names of a task's own volumes begin.
-fn prefix(task_id: &str) -> String {
+pub(super) fn prefix(task_id: &str) -> String {
     format!("drydock-{task_id}-")
+}
+
+/// The labels of a task's own volumes.
+pub(super) fn labels(runtime: &DockerRuntime, task_arn: &str) -> HashMap<String, String> {
+    let labels = [(LABEL_INSTANCE, &*runtime.instance), (LABEL_TASK, task_arn), (LABEL_FOLDER, &*runtime.place)];
+    labels.map(|(name, value)| (name.to_owned(), value.to_owned())).into()
 }
 
 /// The name of a task's EBS volume in Docker.
@@ -144,9 +150,7 @@ async fn create_one(
     }
     let mut labels: HashMap<String, String> = docker.labels.into_iter().collect();
     if of_task {
-        labels.insert(LABEL_INSTANCE.to_owned(), runtime.instance.clone());
-        labels.insert(LABEL_TASK.to_owned(), task.task_arn().to_owned());
-        labels.insert(LABEL_FOLDER.to_owned(), runtime.place.clone());
+        labels.extend(self::labels(runtime, task.task_arn()));
     }
     if let Some(assigned) = task.assigned.ebs_volume.as_ref().filter(|_| volume.configured_at_launch()) {
         labels.insert(ebs::LABEL_VOLUME.to_owned(), assigned.volume_id.clone());
