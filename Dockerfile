@@ -16,8 +16,6 @@ ENV XDG_DATA_HOME=/var/lib
 WORKDIR /var/lib/drydock
 VOLUME /var/lib/drydock
 ENV DRYDOCK_IN_IMAGE=1
-# The container's user isn't the user who has started it. This matters only with --network host.
-ENV DRYDOCK_ALLOW_USERS=all
 EXPOSE 4566 7700 7701
 HEALTHCHECK --interval=3s --timeout=10s --start-period=5m --retries=5 CMD ["/usr/bin/drydock", "container-health"]
 ENTRYPOINT ["/usr/bin/drydock"]

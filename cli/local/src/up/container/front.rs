@@ -21,7 +21,6 @@ use drydock_client::runtime::stop_signal;
 use drydock_node_agent::leftovers::{self, INNER_VARIABLE};
 use drydock_node_agent::runtime::docker::location::Engine;
 use drydock_node_agent::runtime::docker::own_container::OwnContainer;
-use drydock_tls::local_users;
 use futures_util::StreamExt as _;
 use futures_util::future::join_all;
 use tokio::net::TcpListener;
@@ -233,9 +232,6 @@ impl Front {
         let words = [program.into_os_string()].into_iter().chain(std::env::args_os().skip(1));
         let mut variables: Vec<String> =
             std::env::vars_os().map(|(name, value)| format!("{}={}", name.display(), value.display())).collect();
-        // The image admits all users. The inner container's ports are on the engine's machine, and only the front uses them.
-        variables.retain(|variable| !variable.starts_with(local_users::VARIABLE));
-        variables.push(format!("{}=", local_users::VARIABLE));
         variables.push(format!("{INNER_VARIABLE}={}", serde_json::json!(outside)));
         let body = ContainerCreateBody {
             env: Some(variables),
