@@ -1,6 +1,5 @@
 //! Decides which folders count as the checked repository. A link in a repository is its author's choice, so none is ever followed here.
 
-use std::collections::VecDeque;
 use std::ffi::OsString;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -16,8 +15,6 @@ const GIT_CHECKOUT: [&str; 2] = ["HEAD", "index"];
 const VERSION_FILES: [&str; 3] = [".terraform-version", ".opentofu-version", ".tool-versions"];
 /// Some jobs make the checkout their home folder, whose other hidden files can't be read.
 const OF_A_PROJECT: [&str; 6] = [".dockerignore", ".env", ".github", ".gitignore", ".terraform.lock.hcl", ".venv"];
-/// The search for checkouts inside a repository ends after this many folders, of which the upper ones come first.
-const SEARCHED_FOLDERS_MAX: usize = 20_000;
 
 /// The folders that a check may read. No path leads through a link.
 #[derive(Debug)]
@@ -60,15 +57,14 @@ impl Parts {
 
 /// Git's folders in these folders and below them. Installed packages have none.
 fn git_folders(tops: &[PathBuf]) -> Vec<PathBuf> {
-    let (mut pending, mut found) = (VecDeque::from(tops.to_vec()), Vec::new());
-    for _ in 0..SEARCHED_FOLDERS_MAX {
-        let Some(folder) = pending.pop_front() else { break };
+    let (mut pending, mut found) = (tops.to_vec(), Vec::new());
+    while let Some(folder) = pending.pop() {
         let all = fs::read_dir(folder).into_iter().flatten().flatten();
         for entry in all.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir())) {
             match entry.file_name().to_str() {
                 Some(".git") => found.push(entry.path()),
                 Some("node_modules" | "site-packages") => {}
-                _ => pending.push_back(entry.path()),
+                _ => pending.push(entry.path()),
             }
         }
     }
@@ -152,9 +148,11 @@ fn is_descriptor(path: &Path) -> bool {
 }
 
 /// The user's `PATH` for a program that runs outside the sandbox, without the folders of the repository that has `checked`.
-#[must_use]
-pub fn search_path_beside(checked: &Path) -> OsString {
-    Repositories::of(&[checked.to_owned()], &[]).map_or_default(|repositories| repositories.search_path())
+///
+/// # Errors
+/// The working folder is gone.
+pub fn search_path_beside(checked: &Path) -> Result<OsString, Failure> {
+    Ok(Repositories::of(&[checked.to_owned()], &[])?.search_path())
 }
 
 impl Repositories {

@@ -79,18 +79,22 @@ impl Entry {
     }
 }
 
-fn git(folder: &Path) -> Command {
+fn git(folder: &Path) -> io::Result<Command> {
     let mut command = programs::command("git", Purpose::Git);
-    command.env("PATH", drydock_client::sandbox::search_path_beside(folder));
+    command.env(
+        "PATH",
+        drydock_client::sandbox::search_path_beside(folder).map_err(|failure| io::Error::other(failure.to_string()))?,
+    );
     // A folder of the checked repository can pose as a bare repository, whose settings name programs.
     command.args(["-c", "safe.bareRepository=explicit"]);
     command.args(["--no-optional-locks", "-c", "core.fsmonitor=false", "-C"]).arg(folder).stdin(Stdio::null());
-    command
+    Ok(command)
 }
 
 /// The output of a command, or the first line of its error.
 fn ask(folder: &Path, arguments: &[&str]) -> Result<Vec<u8>, String> {
-    let output = git(folder).args(arguments).output().map_err(|error| format!("git can't be run: {error}"))?;
+    let output = git(folder).and_then(|mut git| git.args(arguments).output());
+    let output = output.map_err(|error| format!("git can't be run: {error}"))?;
     let complaint = String::from_utf8_lossy(&output.stderr);
     if output.status.success() {
         Ok(output.stdout)
@@ -182,7 +186,7 @@ impl Commit {
     /// Returns the links that are still to be made, each with its target. A submodule is taken as the work tree has it.
     fn write_files(&self, entries: &[Entry], copy: &Path) -> io::Result<Vec<(PathBuf, PathBuf)>> {
         let mut reader =
-            git(&self.top).args(["cat-file", "--batch"]).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
+            git(&self.top)?.args(["cat-file", "--batch"]).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
         let (mut requests, responses) =
             reader.stdin.take().zip(reader.stdout.take()).ok_or(io::ErrorKind::BrokenPipe)?;
         let mut responses = BufReader::new(responses);
