@@ -57,6 +57,8 @@ TESTS_ALONE = {
     "documents::every_command_of_the_other_pages_works",
     # It occupies every processor itself. With other tests on top, the shop's tasks can fail their health checks.
     "laptops::one_port::twenty_saves_of_the_shop_on_a_busy_machine_lose_no_request",
+    # Its three controllers need both cores. The test's own lock doesn't reach tests in other network namespaces.
+    "slow_members::large_writes_through_the_followers_lose_no_leader",
 }
 # Each private engine may load more than a gigabyte of images. Further tests wait for a free engine.
 ENGINES_MAX = 8

@@ -66,7 +66,9 @@ impl Table {
     pub async fn scan(&mut self, mut take: impl FnMut(&Value) -> Result<()>) -> Result<()> {
         let mut request = json!({});
         loop {
-            let page = self.call("Scan", request).await?;
+            request["TableName"] = json!(self.name);
+            let page = self.client.read("Scan", &request).await?;
+            ensure!(page.get("__type").is_none(), "Scan: {page}");
             page["Items"].as_array().into_iter().flatten().try_for_each(&mut take)?;
             let Some(last) = page.get("LastEvaluatedKey") else { return Ok(()) };
             request = json!({ "ExclusiveStartKey": last });

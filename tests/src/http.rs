@@ -27,6 +27,10 @@ pub struct Answer {
 }
 
 impl Answer {
+    fn document(&self) -> Result<serde_json::Value> {
+        Ok(serde_json::from_slice(if self.body.is_empty() { b"{}" } else { &self.body })?)
+    }
+
     /// The value of a header; its name in lower case.
     #[must_use]
     pub fn header(&self, name: &str) -> Option<&str> {
@@ -149,6 +153,24 @@ impl JsonClient {
     /// # Errors
     /// The connection fails.
     pub async fn ask(&mut self, operation: &str, request: &serde_json::Value) -> Result<serde_json::Value> {
+        self.send(operation, request).await?.document()
+    }
+
+    /// Like [`Self::ask`] for a read, which is repeated after a 503, as AWS's SDKs do. A controller gives one after a busy machine has
+    /// kept it from running.
+    ///
+    /// # Errors
+    /// The connection fails, or the controller stays unavailable.
+    pub async fn read(&mut self, operation: &str, request: &serde_json::Value) -> Result<serde_json::Value> {
+        let attempt = async || {
+            let answer = self.send(operation, request).await?;
+            anyhow::ensure!(answer.status != 503, "{operation}: {}", String::from_utf8_lossy(&answer.body));
+            Ok(answer)
+        };
+        crate::wait::until("the controller is available", crate::ecs_client::SETTLE_MAX, attempt).await?.0.document()
+    }
+
+    async fn send(&mut self, operation: &str, request: &serde_json::Value) -> Result<Answer> {
         let mut connection = match self.connection.take() {
             Some(connection) => connection,
             None => Connection::dial(&self.address).await?,
@@ -156,6 +178,6 @@ impl JsonClient {
         let target = format!("{}.{operation}", self.target_prefix);
         let answer = connection.call(&json_request(self.service, self.version, &target, &request.to_string())).await?;
         self.connection = (!crate::wire::closes(&answer)).then_some(connection);
-        Ok(serde_json::from_slice(if answer.body.is_empty() { b"{}" } else { &answer.body })?)
+        Ok(answer)
     }
 }

@@ -62,10 +62,13 @@ impl Stream {
     /// # Errors
     /// A request has failed, or `take` has.
     pub async fn read(&mut self, mut take: impl FnMut(Record) -> Result<()>) -> Result<()> {
-        let start = json!({ "ShardId": "shardId-000000000000", "ShardIteratorType": "TRIM_HORIZON" });
-        let mut iterator = self.call("GetShardIterator", start).await?["ShardIterator"].take();
+        let start =
+            json!({ "StreamName": self.name, "ShardId": "shardId-000000000000", "ShardIteratorType": "TRIM_HORIZON" });
+        let mut first = self.client.read("GetShardIterator", &start).await?;
+        ensure!(first.get("__type").is_none(), "GetShardIterator: {first}");
+        let mut iterator = first["ShardIterator"].take();
         loop {
-            let mut page = self.client.ask("GetRecords", &json!({ "ShardIterator": iterator })).await?;
+            let mut page = self.client.read("GetRecords", &json!({ "ShardIterator": iterator })).await?;
             let records = page["Records"].as_array().with_context(|| format!("GetRecords: {page}"))?;
             if records.is_empty() {
                 return Ok(());
