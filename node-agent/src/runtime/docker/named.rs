@@ -26,7 +26,9 @@ impl DockerRuntime {
         let host = body.host_config.get_or_insert_default();
         let efs = self.settings.efs_folder.as_deref().and_then(|folder| std::path::absolute(folder).ok());
         let has_subpaths = self.docker.client_version().minor_version >= subpaths::API_MINOR_MIN;
-        let subpaths = efs.filter(|_| has_subpaths).map(|all| Subpaths::of(host, &all));
+        // Only a bind makes the directories that the agent can't reach.
+        let efs = efs.filter(|all| has_subpaths && !binds::is_unmounted(self, all));
+        let subpaths = efs.map(|all| Subpaths::of(host, &all));
         let postponed = binds::translate(self, host).await?;
         // A folder that is still to be moved counts as in use only while a bind names it.
         if let Some(subpaths) = subpaths.filter(|_| postponed.folders.is_empty()) {
