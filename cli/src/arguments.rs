@@ -22,8 +22,8 @@ use crate::{ci, hello, overview};
 /// Drydock runs your ECS application on this machine, from its own Terraform, CloudFormation, CDK or Compose files, and tells you what
 /// would fail on AWS.
 ///
-/// Exit codes: 0 success; 1 a controller refused the request; 2 invalid command line or file; 3 no controller was reachable; 4 a wait
-/// or a check failed, or a wait timed out; 5 and 6 a controller or agent needs attention before it is restarted.
+/// Exit codes: 0 success; 1 a controller refused the request; 2 invalid command line or file; 3 no controller was reachable; 4 a check,
+/// a simulation or a deployment failed, or a wait timed out; 5 and 6 a controller or agent needs attention before it is restarted.
 #[derive(Debug, Parser)]
 #[command(name = "drydock", version, propagate_version = true)]
 pub struct Cli {
@@ -59,10 +59,10 @@ pub fn read_from(words: impl IntoIterator<Item = std::ffi::OsString>) -> Result<
     Ok(cli)
 }
 
-/// All commands, without the verbs that only old scripts write after `ci`.
+/// All commands.
 #[must_use]
 pub fn command() -> clap::Command {
-    overview::arrange(Cli::command().mut_subcommand("ci", |ci| ci.mut_subcommands(|verb| verb.hide(true))))
+    overview::arrange(Cli::command())
 }
 
 /// What to do.
@@ -97,16 +97,9 @@ pub enum Command {
     /// Tests a deployment in a temporary cluster, and reports the result.
     ///
     /// Exit codes: 0 all checks passed; 2 invalid command line or file; 4 a check failed.
-    #[command(args_conflicts_with_subcommands = true, arg_required_else_help = true)]
+    #[command(arg_required_else_help = true)]
     #[command(override_usage = "drydock ci [OPTIONS] --task-definition <FILE> --service <FILE>")]
-    Ci {
-        /// Those of `container-instance`, whose short name this was.
-        #[command(subcommand)]
-        verb: Option<container_instance::Verb>,
-        /// What is deployed and expected.
-        #[command(flatten)]
-        arguments: Box<ci::Arguments>,
-    },
+    Ci(Box<ci::Arguments>),
     /// Shows the services, problems and controllers of all regions.
     ///
     /// Use --region to see one region. On a terminal, --cluster shows one cluster.
@@ -339,12 +332,9 @@ impl Command {
             Self::Logs(arguments) => Some(arguments.subject()),
             Self::Exec(arguments) => Some(arguments.subject()),
             Self::Attribute(attribute::Verb::Delete { .. })
-            | Self::ContainerInstance(container_instance::Verb::Deregister { .. })
-            | Self::Ci { verb: Some(container_instance::Verb::Deregister { .. }), .. } => {
-                Some(Subject::CLUSTER.deleted())
-            }
+            | Self::ContainerInstance(container_instance::Verb::Deregister { .. }) => Some(Subject::CLUSTER.deleted()),
             Self::Simulate(arguments) => Some(arguments.actions.subject()),
-            Self::Task(_) | Self::Attribute(_) | Self::ContainerInstance(_) | Self::Ci { .. } => Some(Subject::CLUSTER),
+            Self::Task(_) | Self::Attribute(_) | Self::ContainerInstance(_) => Some(Subject::CLUSTER),
             _ => None,
         }
     }

@@ -59,7 +59,7 @@ pub fn run(cli: Cli) -> Result<(), Failure> {
         Command::Controller { verb: None, .. }
         | Command::Agent(_)
         | Command::Edge { verb: None, .. }
-        | Command::Ci { verb: None, .. }
+        | Command::Ci(_)
             if !HAS_SERVERS =>
         {
             Err(Failure::Usage(
@@ -94,7 +94,7 @@ pub fn run(cli: Cli) -> Result<(), Failure> {
                 drydock_node_agent::builds::run().await.map_err(Failure::system("the build's runner can't run"))?;
             std::process::exit(code.into())
         }),
-        Command::Ci { verb: None, arguments } => runtime::on_one_thread(ci::run(*arguments, screen(&options))),
+        Command::Ci(arguments) => runtime::on_one_thread(ci::run(*arguments, screen(&options))),
         Command::Up(arguments) => runtime::on_one_thread(up::run(*arguments, screen(&options))),
         Command::Down(arguments) => runtime::on_one_thread(up::down::run(arguments, screen(&options))),
         Command::Dev(arguments) => runtime::on_one_thread(drydock_dev::run(arguments, &options, screen(&options))),
@@ -161,9 +161,7 @@ async fn carry_out(context: Context, command: Command) -> Result<(), Failure> {
         Command::Gateway(verb) => Box::pin(drydock_commands::gateway::run(&context, verb)).await,
         Command::Volume(verb) => drydock_commands::volume::run(&context, verb).await,
         Command::Attribute(verb) => drydock_commands::attribute::run(&context, verb).await,
-        Command::ContainerInstance(verb) | Command::Ci { verb: Some(verb), .. } => {
-            drydock_commands::container_instance::run(&context, verb).await
-        }
+        Command::ContainerInstance(verb) => drydock_commands::container_instance::run(&context, verb).await,
         Command::Controller { verb: Some(verb), .. } => drydock_commands::controller::run(&context, verb).await,
         Command::Edge { verb: Some(verb), .. } => drydock_commands::edge::run(&context, verb).await,
         Command::LoadBalancer(verb) => drydock_commands::load_balancer::run(&context, verb).await,

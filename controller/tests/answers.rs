@@ -83,7 +83,15 @@ type Answer = Result<Value, String>;
 async fn once(member: &Member, operation: &str, request: &Value) -> (u16, Value) {
     let (Service { prefix, wire, .. }, operation) = find(operation);
     let signing = if prefix.is_empty() { "ecs" } else { prefix.trim_end_matches(':') };
-    let (headers, body) = wire.request(operation, request);
+    let mut request = request.clone();
+    let takes_token = ["CreateSecret", "PutSecretValue", "UpdateSecret", "RotateSecret"].contains(&operation);
+    if takes_token && request.get("ClientRequestToken").is_none() {
+        // As an SDK does.
+        static TOKENS: std::sync::atomic::AtomicU64 = std::sync::atomic::AtomicU64::new(0);
+        request["ClientRequestToken"] =
+            format!("{:032}", TOKENS.fetch_add(1, std::sync::atomic::Ordering::Relaxed)).into();
+    }
+    let (headers, body) = wire.request(operation, &request);
     let request = format!(
         "POST / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n{headers}\
          Authorization: AWS4-HMAC-SHA256 Credential=AKID/20261126/us-east-1/{signing}/aws4_request, SignedHeaders=host, \

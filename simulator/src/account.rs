@@ -118,7 +118,7 @@ impl Account {
 
     fn read(&self, request: &Request) -> Result<Response, CallError> {
         let (state, scope) = (self.state()?, scope());
-        restrictions::judge(&Query::at(state, &scope, self.now_ms()), request)?;
+        restrictions::judge(&Query::at(state, &scope, self.now_ms()), request, restrictions::Sender::Client)?;
         let vault = Vault::new(Some(RIGHT_KEY), 0);
         let stored = stores::read(&vault, state, &scope, request);
         Ok(stored.unwrap_or_else(|| answer::read(state, &scope, self.now_ms(), request, Some(ENDPOINT)))?)
@@ -127,7 +127,7 @@ impl Account {
     fn write(&mut self, request: &Request) -> Result<Response, CallError> {
         let (scope, seed) = (scope(), self.world.random.wide());
         let query = Query::at(self.state()?, &scope, self.now_ms());
-        let command = match shell::decide(query, request.clone(), Some(RIGHT_KEY), seed) {
+        let command = match shell::decide(query, request.clone(), Some(RIGHT_KEY), seed, restrictions::Sender::Client) {
             Ok(decision) => decision.command,
             Err(Failure::Refused(error)) => return Err(error.into()),
             Err(Failure::NoKey) => return Err("there is no key for secrets".to_owned().into()),

@@ -11,7 +11,7 @@ use drydock_state::row::Sealed;
 use crate::controller::KeyId;
 use crate::random::Random;
 
-/// The caller in the entries that record a broken restriction, as on a real controller.
+/// The caller in the entries that record a request which AWS may refuse, as on a real controller.
 pub(crate) const RECORDER: &str = "checks";
 
 /// Why a request has no command.
@@ -29,9 +29,15 @@ impl From<AwsError> for Failure {
 }
 
 /// The entries for a request that has passed the entrance. `key` is present if the controller may seal values.
-pub(crate) fn decide(query: Query<'_>, request: Request, key: Option<KeyId>, seed: u128) -> Result<Decision, Failure> {
+pub(crate) fn decide(
+    query: Query<'_>,
+    request: Request,
+    key: Option<KeyId>,
+    seed: u128,
+    sender: drydock_requests::restrictions::Sender,
+) -> Result<Decision, Failure> {
     let vault = Vault::new(key, seed);
-    let decision = path::decide(&Leader::new(query, &vault, seed), request);
+    let decision = path::decide(&Leader::new(query, &vault, seed), request, sender);
     if vault.has_lacked_key.get() {
         return Err(Failure::NoKey);
     }
@@ -86,7 +92,8 @@ mod tests {
     #![allow(clippy::unwrap_used, reason = "tests")]
 
     use drydock_kit::Call;
-    use drydock_kit::restrictions::ToleratedRequest;
+    use drydock_kit::advisories::ToleratedRequest;
+    use drydock_kit::fidelity::STAND_IN_MARK;
     use drydock_requests::Request;
     use drydock_state::Command;
     use serde_json::{Value, json};
@@ -100,12 +107,9 @@ mod tests {
         Command::Call(Call { operation: request.method().to_owned(), request: request.encode() })
     }
 
-    /// A table whose stream has no view type, which only AWS refuses.
-    fn table(name: &str) -> Value {
-        json!({
-            "TableName": name, "BillingMode": "PAY_PER_REQUEST", "KeySchema": [{ "AttributeName": "id", "KeyType": "HASH" }],
-            "AttributeDefinitions": [{ "AttributeName": "id", "AttributeType": "S" }], "StreamSpecification": { "StreamEnabled": true },
-        })
+    /// A private zone whose VPC is an invented value.
+    fn zone(reference: &str) -> Value {
+        json!({ "Name": "shop.test", "CallerReference": reference, "VPC": { "VPCId": STAND_IN_MARK, "VPCRegion": "us-east-1" } })
     }
 
     #[test]
@@ -114,20 +118,15 @@ mod tests {
         world.run_all_services();
         world.clients.iter_mut().for_each(|client| client.rests = true);
         world.run(10_000);
-        world.request(write("dynamodb", "CreateTable", &table("direct"))).unwrap();
-        let mut correct = table("refused");
-        correct["StreamSpecification"]["StreamViewType"] = "KEYS_ONLY".into();
-        world.request(write("dynamodb", "CreateTable", &correct)).unwrap();
-        world.request(write("dynamodb", "CreateTable", &table("refused"))).unwrap_err();
-        let policy = json!({ "Statement": [{ "Effect": "Alow", "Principal": "*", "Action": "ecr:*" }] });
-        let properties = json!({ "RepositoryName": "stacked", "RepositoryPolicyText": policy });
-        let template = json!({ "Resources": { "It": { "Type": "AWS::ECR::Repository", "Properties": properties } } });
+        world.request(write("route53", "CreateHostedZone", &zone("direct"))).unwrap();
+        let properties = json!({ "Name": format!("{STAND_IN_MARK} with a space") });
+        let template = json!({ "Resources": { "It": { "Type": "AWS::ServiceDiscovery::HttpNamespace", "Properties": properties } } });
         let stack = json!({ "StackName": "shop", "TemplateBody": template.to_string() });
         world.request(write("cloudformation", "CreateStack", &stack)).unwrap();
         world.run(10_000);
 
         let records: Vec<ToleratedRequest> = world.state().unwrap().documents(&scope(), "");
-        let is_recorded = |name: &str| records.iter().any(|record| record.resource.ends_with(name));
-        assert_eq!(["direct", "refused", "stacked"].map(is_recorded), [true, false, true], "{records:?}");
+        let operations: Vec<&str> = records.iter().map(|record| record.operation.as_str()).collect();
+        assert_eq!(operations, ["route53:CreateHostedZone", "servicediscovery:CreateHttpNamespace"]);
     }
 }

@@ -165,7 +165,13 @@ impl TimerLoop {
             self.functions.entry(due.key.clone()).or_insert(RunningFunction { due, invocation, ends_at });
             return Next::Again;
         }
-        match shell::decide(Query::at(sight.state, &due.scope, sight.now_ms), request, host.key, sight.seed) {
+        match shell::decide(
+            Query::at(sight.state, &due.scope, sight.now_ms),
+            request,
+            host.key,
+            sight.seed,
+            drydock_requests::restrictions::Sender::of(due.actor.as_ref()),
+        ) {
             Ok(decision) => {
                 let next = propose_with_bug(host.bug, operation, &due, decision.command, sight);
                 if matches!(next, Next::Propose(_)) {

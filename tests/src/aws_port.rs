@@ -39,7 +39,11 @@ fn ask(address: &str, head: &str, body: &str) -> Result<TcpStream> {
     Ok(connection)
 }
 
-fn send(address: &str, head: &str, body: &str) -> Result<Answer> {
+/// Sends a request whose `head` has its first line and further headers.
+///
+/// # Errors
+/// No answer.
+pub fn send(address: &str, head: &str, body: &str) -> Result<Answer> {
     let mut connection = ask(address, head, body)?;
     let mut text = String::new();
     connection.read_to_string(&mut text)?;
@@ -111,6 +115,15 @@ pub fn call_in(address: &str, scope: &str, target: &str, body: &Value) -> Result
          Authorization: AWS4-HMAC-SHA256 Credential=AKID/20261126/{scope}/aws4_request, SignedHeaders=host, \
          Signature=0\r\n"
     );
+    let mut body = body.clone();
+    if target.starts_with("secretsmanager.")
+        && body.get("SecretString").is_some()
+        && body.get("ClientRequestToken").is_none()
+    {
+        // As an SDK does.
+        body["ClientRequestToken"] =
+            format!("{:032x}", std::hash::BuildHasher::hash_one(&std::hash::RandomState::new(), target)).into();
+    }
     send(address, &head, &body.to_string())
 }
 

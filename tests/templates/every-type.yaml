@@ -140,18 +140,18 @@ Resources:
       DeletionProtectionEnabled: !If [Next, false, true]
       DataProtectionPolicy: !If [Next, !Ref AWS::NoValue, {Name: mask, Statement: []}]
       FieldIndexPolicies: [{Fields: [!Ref Version]}]
-      ResourcePolicyDocument: {Id: !Ref Version, Statement: []}
+      ResourcePolicyDocument: {Id: !Ref Version, Statement: [{Effect: Deny, Principal: '*', Action: logs:Unmask}]}
   SavedQuery: {Type: AWS::Logs::QueryDefinition, Properties: {Name: newest, QueryString: !Sub 'limit ${Version}', LogGroupNames: [!Ref Logs]}}
   LogIndexes: {Type: AWS::Logs::AccountPolicy, Properties: {PolicyName: all, PolicyType: FIELD_INDEX_POLICY, PolicyDocument: !Sub '{"Fields":["${Version}"]}'}}
   LogTransformer: {Type: AWS::Logs::Transformer, Properties: {LogGroupIdentifier: !Ref Logs, TransformerConfig: [{ParseJSON: {Destination: !Ref Version}}]}}
   LogAnomalies: {Type: AWS::Logs::LogAnomalyDetector, Properties: {LogGroupArnList: [!GetAtt Logs.Arn], FilterPattern: !Ref Version}}
   LogDestination:
     Type: AWS::Logs::Destination
-    Properties: {DestinationName: central, RoleArn: !GetAtt Role.Arn, TargetArn: !GetAtt Function.Arn, DestinationPolicy: !Sub '{"Id":"${Version}","Statement":[]}'}
+    Properties: {DestinationName: central, RoleArn: !GetAtt Role.Arn, TargetArn: !GetAtt Function.Arn, DestinationPolicy: !Sub '{"Id":"${Version}","Statement":[{"Effect":"Deny","Principal":"*","Action":"logs:Unmask"}]}'}
   LogSource: {Type: AWS::Logs::DeliverySource, Properties: {Name: app, ResourceArn: !GetAtt Function.Arn, LogType: APPLICATION_LOGS, Tags: [{Key: v, Value: !Ref Version}]}}
   LogSink: {Type: AWS::Logs::DeliveryDestination, Properties: {Name: app, DestinationResourceArn: !GetAtt Logs.Arn, Tags: [{Key: v, Value: !Ref Version}]}}
   LogDelivery: {Type: AWS::Logs::Delivery, Properties: {DeliverySourceName: !Ref LogSource, DeliveryDestinationArn: !GetAtt LogSink.Arn, FieldDelimiter: !Ref Version}}
-  Writers: {Type: AWS::Logs::ResourcePolicy, Properties: {PolicyName: writers, PolicyDocument: !Sub '{"Id":"${Version}","Statement":[]}'}}
+  Writers: {Type: AWS::Logs::ResourcePolicy, Properties: {PolicyName: writers, PolicyDocument: !Sub '{"Id":"${Version}","Statement":[{"Effect":"Deny","Principal":"*","Action":"logs:Unmask"}]}'}}
   Retention: {Type: Custom::LogRetention, Properties: {ServiceToken: !GetAtt Function.Arn, LogGroupName: /kept, RetentionInDays: !If [Next, 3, 1], RemovalPolicy: destroy}}
   Parameter: {Type: AWS::SSM::Parameter, Properties: {Name: /every/version, Type: String, Value: !Ref Version, Tags: {v: !Ref Version}}}
   Given: {Type: AWS::SecretsManager::Secret, Properties: {Name: given, SecretString: !Sub '${Password}-${Version}'}}

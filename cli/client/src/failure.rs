@@ -157,17 +157,6 @@ impl Failure {
         }
     }
 
-    /// An empty answer in place of the refusal of a controller whose release doesn't know the request.
-    ///
-    /// # Errors
-    /// Any other failure.
-    pub fn unless_unimplemented<T: Default>(self) -> Result<T, Self> {
-        match self {
-            Failure::Refused { code: Code::Unimplemented, .. } => Ok(T::default()),
-            other => Err(other),
-        }
-    }
-
     /// Whether a controller or AWS responded with this exception.
     #[must_use]
     pub fn is_exception(&self, name: &str) -> bool {

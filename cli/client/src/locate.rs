@@ -191,12 +191,12 @@ pub async fn locate(context: Context, subject: Option<Subject<'_>>) -> Result<Lo
     })
 }
 
-/// Locate. Controllers of an earlier release find nothing.
+/// Locate.
 ///
 /// # Errors
 /// Those of the call.
 pub async fn ask(context: &Context, request: LocateRequest) -> Result<LocateResponse, Failure> {
-    context.client.ask(Kind::Read, request).await.or_else(Failure::unless_unimplemented)
+    context.client.ask(Kind::Read, request).await
 }
 
 fn described(place: &Location) -> String {

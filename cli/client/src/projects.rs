@@ -5,11 +5,11 @@ use drydock_proto::control::{ListLocalProjectsRequest, LocalProject};
 use crate::client::{Client, Kind};
 use crate::failure::Failure;
 
-/// Empty if the controller is too old for projects, or if the user may not list them.
+/// Empty if the user may not list them.
 ///
 /// # Errors
 /// No controller answers.
 pub async fn list(client: &Client) -> Result<Vec<LocalProject>, Failure> {
     let response = client.ask(Kind::Read, ListLocalProjectsRequest {}).await;
-    Ok(response.or_else(Failure::unless_unimplemented).or_else(Failure::unless_denied)?.projects)
+    Ok(response.or_else(Failure::unless_denied)?.projects)
 }

@@ -193,14 +193,6 @@ pub fn with_files_to_keep(refusal: &impl std::fmt::Display, volumes: &Path) -> S
     }
 }
 
-/// Warns about each database or cache that should answer but doesn't. Controllers of earlier releases can't be asked.
-pub async fn warn(context: &Context) {
-    let (_, all) = fetch(context).await.unwrap_or_default();
-    for Database { name, engine, status, problem, .. } in all.iter().filter(|one| one.unhealthy) {
-        context.screen.note(&format!("warning: {engine}/{name} has the status {status}. {problem}"));
-    }
-}
-
 /// The task that serves a database or a cache.
 pub(super) struct Server {
     /// Has the task's region and cluster.

@@ -87,7 +87,7 @@ pub async fn run(context: &Context, arguments: Arguments) -> Result<(), Failure>
 
 /// Drydock resolves private names in any VPC, but AWS does so only if both of the VPC's DNS attributes are on.
 async fn warn_of_dns_attributes(context: &Context, client: &Client, name: &str) -> Result<(), Failure> {
-    let Some(response) = check::ask(&context.client, CheckRequest::default()).await? else { return Ok(()) };
+    let response = check::ask(&context.client, CheckRequest::default()).await?;
     let dotted_name = format!(".{}", name.trim_end_matches('.').to_ascii_lowercase());
     for finding in response.findings.iter().filter(|finding| finding.name == "vpc-dns" && !finding.dismissed) {
         // The evidence names the VPC's private zones.

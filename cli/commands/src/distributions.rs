@@ -25,17 +25,13 @@ pub struct Distribution {
     pub urls: Vec<String>,
 }
 
-/// The distributions of all regions. A controller of an earlier release serves none.
+/// The distributions of all regions.
 ///
 /// # Errors
 /// Those of the calls.
 pub async fn all(context: &Context) -> Result<Vec<Distribution>, Failure> {
-    let response = tables::call(&context.client, Kind::Read, "cloudfront", "ListDistributionStates", &json!({})).await;
-    let response = match response {
-        Ok(response) => response,
-        Err(failure) if failure.is_exception("UnknownOperationException") => return Ok(Vec::new()),
-        Err(failure) => return failure.unless_unimplemented(),
-    };
+    let response =
+        tables::call(&context.client, Kind::Read, "cloudfront", "ListDistributionStates", &json!({})).await?;
     let mut all: Vec<Distribution> = parse(&response["distributions"])?;
     if !all.is_empty() {
         let places = edge::places(context).await?;

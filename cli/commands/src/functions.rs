@@ -44,7 +44,7 @@ async fn in_region(context: &Context, region: &str) -> Result<Vec<Function>, Fai
         let page = client.ask(Kind::Read, ListFunctionsRequest { marker, ..Default::default() }).await?;
         Ok((page.functions, page.next_marker))
     });
-    let configurations = listing.await.or_else(Failure::unless_unimplemented)?;
+    let configurations = listing.await?;
     let names = configurations.into_iter().filter_map(|configuration| configuration.function_name);
     Ok(names.map(|name| Function { name, region: region.to_owned(), client: client.clone() }).collect())
 }

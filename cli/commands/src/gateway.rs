@@ -202,7 +202,7 @@ pub async fn serves(client: &Client, cluster: &str) -> Result<bool, Failure> {
         status: vec![GatewayClusterAssociationStatus::Active.into()],
         ..Default::default()
     };
-    let page = client.ask(Kind::Read, request).await.or_else(Failure::unless_unimplemented)?;
+    let page = client.ask(Kind::Read, request).await?;
     Ok(!page.gateway_cluster_associations.is_empty())
 }
 

@@ -27,7 +27,7 @@ use drydock_words::service::goes_on;
 
 use super::volume_flags::VolumeFlags;
 use super::{
-    explain, express, interrupt, logs, open, rollback, service_create, service_deploy, service_description,
+    explain, express, interrupt, open, rollback, service_create, service_deploy, service_description,
     service_revisions, service_traffic, timeline, wait,
 };
 
@@ -132,9 +132,6 @@ pub enum Verb {
     },
     /// Shows the events, deployments and failed tasks of services, oldest first.
     Timeline(timeline::Arguments),
-    /// The same as `drydock logs`.
-    #[command(hide = true)]
-    Logs(Box<logs::Arguments>),
 }
 
 impl Verb {
@@ -156,7 +153,6 @@ impl Verb {
             | Self::Revisions { service }
             | Self::Traffic { service } => Subject::service(service),
             Self::Timeline(arguments) => arguments.subject(),
-            Self::Logs(arguments) => arguments.subject(),
         }
     }
 }
@@ -227,7 +223,6 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
         Verb::Revisions { service } => service_revisions::run(context, &service).await,
         Verb::Traffic { service } => service_traffic::run(context, &service).await,
         Verb::Timeline(arguments) => timeline::run(context, arguments).await,
-        Verb::Logs(arguments) => logs::run(context, *arguments).await,
     }
 }
 

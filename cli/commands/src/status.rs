@@ -31,7 +31,7 @@ pub struct Overview {
     pub clusters: Vec<ClusterOverview>,
     /// What is wrong with their services.
     pub problems: Vec<Problem>,
-    /// The same with hints, evidence and fixes. Empty if the controller is too old to have findings.
+    /// The same with hints, evidence and fixes.
     pub findings: Vec<Finding>,
     /// The resources of these regions that are only recorded.
     pub recorded_resources: Vec<RecordedSummary>,
@@ -66,14 +66,11 @@ pub async fn run(context: &Context) -> Result<(), Failure> {
     // Without a leader, or through a stalled controller, nobody can say what holds now. What it knew last is better than nothing.
     let client = if can_confirm { context.client.clone() } else { context.client.stale() };
     let context = &Context { client, ..context.clone() };
-    let findings = status_problems::findings(context).await.unwrap_or_else(|failure| {
+    let findings = status_problems::findings(context).await.map(Some).unwrap_or_else(|failure| {
         context.screen.note(&format!("warning: the findings couldn't be read: {failure}"));
         None
     });
-    let shown = show_all(context, &control_plane, &regions, findings.as_deref()).await;
-    if shown.is_ok() && can_confirm && findings.is_none() {
-        super::database::warn(context).await;
-    }
+    let shown = show_all(context, &control_plane, &regions, findings.as_deref().unwrap_or_default()).await;
     let mut faults = Vec::new();
     for problem in service_problems {
         // An error of the control plane takes the last line, so the faults are printed as warnings then.
@@ -103,7 +100,7 @@ async fn show_all(
     context: &Context,
     control_plane: &StatusResponse,
     regions: &[String],
-    findings: Option<&[Finding]>,
+    findings: &[Finding],
 ) -> Result<(), Failure> {
     if context.screen.is_for_people() {
         return status_overview::show(context, control_plane, regions, findings).await;
@@ -122,45 +119,36 @@ async fn show_clusters(
     context: &Context,
     control_plane: &StatusResponse,
     regions: &[String],
-    findings: Option<&[Finding]>,
+    findings: &[Finding],
 ) -> Result<(), Failure> {
     let is_table = context.screen.format == Format::Table;
     let found = clusters(context, &control_plane.region, regions).await?;
-    let survey = status_problems::survey(context, regions, !is_table).await?;
     if is_table {
         if control_plane.leader_id == 0 {
             context.screen.line("no changes can be made; this is the last state known to one controller")?;
         }
         status_overview::show_services(context, &control_plane.region, &found).await?;
-        status_problems::lines(findings.unwrap_or_default()).iter().for_each(|line| context.screen.note(line));
+        status_problems::lines(findings).iter().for_each(|line| context.screen.note(line));
     }
-    let (mut clusters, mut problems) = (Vec::new(), Vec::new());
+    let mut clusters = Vec::new();
     for (place, cluster) in found {
         let context = context.at(&place, &control_plane.region)?;
         let Some(cluster) = unless_deleted(overview(&context.client, cluster).await)? else { continue };
         if is_table {
             show(&context, &cluster)?;
         }
-        if findings.is_none() {
-            let (services, _) = status_problems::first_services(&context).await.unwrap_or_default();
-            let found = status_problems::of_cluster(&context, &place, &services, &survey).await;
-            // The table that programs read has no place for them.
-            found.iter().filter(|_| is_table).for_each(|problem| context.screen.note(&problem.message));
-            problems.extend(found);
-        }
         clusters.push(cluster);
     }
-    let findings = findings.unwrap_or_default().to_vec();
     if is_table {
         return Ok(());
     }
-    problems.extend(findings.iter().flat_map(status_problems::of_finding));
-    let recorded_resources = survey.recorded_resources;
+    let problems = findings.iter().flat_map(status_problems::of_finding).collect();
+    let recorded_resources = status_problems::survey(context, regions).await?.recorded_resources;
     context.screen.document(&Overview {
         control_plane: control_plane.clone(),
         clusters,
         problems,
-        findings,
+        findings: findings.to_vec(),
         recorded_resources,
     })
 }

@@ -25,7 +25,7 @@ pub async fn show(
     context: &Context,
     control_plane: &StatusResponse,
     regions: &[String],
-    findings: Option<&[Finding]>,
+    findings: &[Finding],
 ) -> Result<(), Failure> {
     let (room, colour) = (context.screen.room(), context.screen.has_colour());
     let mut all = match clusters(context, &control_plane.region, regions).await {
@@ -33,13 +33,12 @@ pub async fn show(
         // The controllers' states usually show why the clusters can't be read.
         Err(failure) => return print(&of_controllers(control_plane, room, colour)).and(Err(failure)),
     };
-    let mut shown = findings.unwrap_or_default().to_vec();
+    let mut shown = findings.to_vec();
     let named = name_of(&context.cluster);
     if named != DEFAULT_CLUSTER && all.iter().any(|(place, _)| place.cluster == named) {
         all.retain(|(place, _)| place.cluster == named);
         shown.retain(|finding| !is_outside(finding, named));
     }
-    let survey = status_problems::survey(context, regions, room == Room::Wide).await?;
     show_services(context, &control_plane.region, &all).await?;
     if !shown.is_empty() {
         let mut lines = status_problems::lines(&shown);
@@ -52,15 +51,9 @@ pub async fn show(
         let context = context.at(&place, &control_plane.region)?;
         let Some(found) = unless_deleted(overview(&context.client, cluster).await)? else { continue };
         print(&of_cluster(&found, context.client.region(), room, colour))?;
-        if findings.is_none() {
-            let Some((services, _)) = unless_deleted(status_problems::first_services(&context).await)? else {
-                continue;
-            };
-            let problems = status_problems::of_cluster(&context, &place, &services, &survey).await;
-            print(&paragraph(problems.into_iter().map(|problem| problem.message), room))?;
-        }
     }
     if room == Room::Wide {
+        let survey = status_problems::survey(context, regions).await?;
         let recorded = survey.recorded_resources.iter().map(|resource| warnings::recorded(resource) + ".");
         print(&paragraph(recorded, room))?;
     }

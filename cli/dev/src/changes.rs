@@ -188,6 +188,7 @@ mod tests {
             ports: Vec::new(),
             setup: Vec::new(),
             outside: Default::default(),
+            like_aws: None,
             notes: Vec::new(),
         }
     }

@@ -296,7 +296,7 @@ async fn examine_modules(modules: &[Part], site: &Site) -> Result<CheckResponse,
     facts.assumptions.extend(saved_at.map(|time| format!("The check uses the facts that were saved at {time}.")));
     client.ask(Kind::Idempotent, PutLocalProjectRequest { project, facts: Some(facts) }).await?;
     let request = CheckRequest { configuration_only: true, ..CheckRequest::default() };
-    let mut response = check::ask(client, request).await?.ok_or_else(check::too_old)?;
+    let mut response = check::ask(client, request).await?;
     in_terms_of_account(&rebuilt, &mut response.findings);
     Ok(response)
 }

@@ -24,6 +24,7 @@ use drydock_local::{projects, up};
 use drydock_project::plan::Plan;
 use drydock_proto::control::StatusRequest;
 use drydock_state::State;
+use drydock_state::command::SCHEMA;
 
 use super::Arguments;
 
@@ -49,8 +50,8 @@ impl Request<'_> {
         if let Some(image) = &self.arguments.image {
             own::remember_image(&self.plan.folder, image)?;
         }
-        if let Some(connection) = connection.as_mut().filter(|_| self.arguments.like_aws) {
-            Box::pin(self.make_like_aws(connection)).await?;
+        if let Some(connection) = connection.as_mut().filter(|_| !self.arguments.plan && !self.arguments.destroy) {
+            Box::pin(self.restart_if_needed(connection)).await?;
         }
         if let Some(connection) = connection.as_ref().filter(|_| !self.arguments.destroy)
             && let Some(wanted) = &self.plan.account.id
@@ -71,17 +72,32 @@ impl Request<'_> {
         Ok(connection)
     }
 
-    /// The setting is read when a cluster starts. Other people's projects may be in a cluster that isn't the project's own.
-    async fn make_like_aws(&self, connection: &mut Connection) -> Result<(), Failure> {
-        if connection.client.ask(Kind::Read, StatusRequest {}).await?.like_aws {
-            return Ok(());
-        }
+    /// What the user has chosen, if anything.
+    fn like_aws(&self) -> Option<bool> {
+        self.arguments.like_aws.or(self.plan.like_aws)
+    }
+
+    /// A cluster reads its settings and upgrades its data when it starts. Other people's projects may be in a cluster that isn't the
+    /// project's own.
+    async fn restart_if_needed(&self, connection: &mut Connection) -> Result<(), Failure> {
+        let status = connection.client.ask(Kind::Read, StatusRequest {}).await?;
+        let wanted = self.like_aws().unwrap_or(true);
         let Some(cluster) = connection.project.as_ref().and_then(|project| project.cluster.as_ref()) else {
-            return Err(Failure::Usage(
-                "this cluster isn't the project's own: restart it with `drydock up --like-aws`".to_owned(),
-            ));
+            return match self.like_aws() {
+                Some(chosen) if chosen != status.like_aws => Err(Failure::Usage(format!(
+                    "this cluster isn't the project's own: restart it with `drydock up --like-aws={chosen}`"
+                ))),
+                _ => Ok(()),
+            };
         };
-        self.screen.note("note: the cluster is restarted with --like-aws, and keeps its data");
+        let purpose = if status.log_schema < SCHEMA {
+            "to upgrade it".to_owned()
+        } else if status.like_aws != wanted {
+            format!("with --like-aws={wanted}")
+        } else {
+            return Ok(());
+        };
+        self.screen.note(&format!("note: the cluster is restarted {purpose}, and keeps its data"));
         up::down::stop_cluster(Some(cluster.data_dir()?), false, self.screen).await?;
         connection.client = Box::pin(own::start(self, cluster)).await?;
         Ok(())
@@ -157,7 +173,7 @@ impl Request<'_> {
             Runtime::Simulated => options.push("--runtime=simulated".to_owned()),
         }
         options.extend(self.arguments.image.iter().map(|image| format!("--image={image}")));
-        options.extend(self.arguments.like_aws.then(|| "--like-aws".to_owned()));
+        options.extend(self.like_aws().map(|chosen| format!("--like-aws={chosen}")));
         Box::pin(up::detached::start(data_dir, &options, &self.screen)).await
     }
 

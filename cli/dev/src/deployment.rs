@@ -3,13 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
+use drydock_client::client::Kind;
 use drydock_client::failure::Failure;
 use drydock_client::output::{print, secrets};
 use drydock_commands::{check, distributions, run, service_traffic};
 use drydock_local::projects::built_images;
 use drydock_project::plan::Stack;
-use drydock_proto::control::{CheckRequest, Finding};
-use drydock_words::findings::{Detail, counts, lines, printable};
+use drydock_proto::control::{CheckRequest, Finding, StatusRequest, Verdict};
+use drydock_words::findings::{Detail, counts, is_failure, lines, printable};
 
 use super::ports::{self, OpenPort};
 use super::record::Record;
@@ -91,7 +92,9 @@ impl<'a> Deployer<'a> {
         if !self.session.plan().ports.is_empty() {
             self.session.say("note: local ports are open only while `drydock dev` runs without --once");
         }
-        outcome
+        outcome?;
+        let like_aws = self.session.context.client.ask(Kind::Read, StatusRequest {}).await?.like_aws;
+        verdict(self.shown_findings.unwrap_or_default(), like_aws)
     }
 
     /// Returns only if the first deployment can't begin. If resources or tasks fail, the user can correct a file and carry on.
@@ -298,7 +301,7 @@ impl<'a> Deployer<'a> {
         }));
         rows.extend(self.outputs.iter().map(|(name, value)| (format!("output {name}"), printable(value))));
 
-        let mut report = check::ask(&context.client, CheckRequest::default()).await?.ok_or_else(check::too_old)?;
+        let mut report = check::ask(&context.client, CheckRequest::default()).await?;
         secrets::mask().hide_in_report(&mut report);
         let findings = report.findings;
         let mut text = finding_lines(&findings, self.shown_findings.as_deref());
@@ -311,6 +314,15 @@ impl<'a> Deployer<'a> {
         }
         print(&check::painted(&text, &context.screen))
     }
+}
+
+/// A developer who has turned `like_aws` off has chosen to carry on despite what fails only on AWS.
+fn verdict(mut findings: Vec<Finding>, like_aws: bool) -> Result<(), Failure> {
+    findings.retain(|finding| is_failure(finding) && (like_aws || finding.verdict() == Verdict::FailingHere));
+    if findings.is_empty() {
+        return Ok(());
+    }
+    Err(Failure::Wait(format!("the services are steady, but the check has failed: {}", counts(&findings))))
 }
 
 /// The findings that the previous summary didn't have, and the counts of all.
@@ -340,9 +352,23 @@ fn finding_lines(findings: &[Finding], previous: Option<&[Finding]>) -> Vec<Stri
 
 #[cfg(test)]
 mod tests {
-    use drydock_proto::control::Verdict;
+    use super::{Finding, Verdict, finding_lines, verdict};
 
-    use super::{Finding, finding_lines};
+    #[test]
+    fn a_single_run_fails_for_what_would_fail_on_aws_unless_the_developer_carries_on() {
+        for (found, dismissed, codes) in [
+            (Verdict::FailingHere, false, [4, 4]),
+            (Verdict::WouldFailOnAws, false, [4, 0]),
+            (Verdict::WouldFailOnAws, true, [0, 0]),
+            (Verdict::Hint, false, [0, 0]),
+            (Verdict::NotChecked, false, [0, 0]),
+        ] {
+            let finding = Finding { verdict: found.into(), dismissed, ..Finding::default() };
+            let code =
+                |like_aws| verdict(vec![finding.clone()], like_aws).map_or_else(|failure| failure.exit_code(), |()| 0);
+            assert_eq!([true, false].map(code), codes, "{found:?}");
+        }
+    }
 
     #[test]
     fn a_summary_repeats_no_finding() {

@@ -51,7 +51,7 @@ pub struct Arguments {
     /// The project's file [default: drydock.yaml in this folder or above, or else this folder's Compose file].
     #[arg(short, long)]
     file: Option<PathBuf>,
-    /// Exits when the services are steady and run the current build, and leaves them running.
+    /// Exits when the services are steady and run the current build, and leaves them running. The exit code is 4 if something fails.
     #[arg(long, group = "mode")]
     once: bool,
     /// Shows what a deployment would change in the stack, and exits.
@@ -63,9 +63,10 @@ pub struct Arguments {
     /// Puts a new project into the cluster of a plain `drydock up`, instead of a cluster of its own. The folder remembers this choice.
     #[arg(long)]
     shared: bool,
-    /// Lets mistakes fail as they would on AWS, until the cluster stops. The project's own cluster is restarted if necessary.
-    #[arg(long)]
-    like_aws: bool,
+    /// Whether networks and permissions fail as they would on AWS. With `false`, such mistakes are only reported. The project's own
+    /// cluster is restarted if necessary [default: `like_aws` in drydock.yaml, or true].
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    like_aws: Option<bool>,
     /// Runs the project's own cluster in Drydock's image, as `up --image` does. The folder remembers this choice [default: only on macOS,
     /// or if the engine has a network of its own].
     #[arg(long, value_name = "IMAGE", num_args = 0..=1, default_missing_value = drydock_local::up::container::images::LOCAL, conflicts_with = "shared")]

@@ -35,12 +35,7 @@ pub(super) struct Record {
 }
 
 pub(super) async fn list(client: &Client) -> Result<Vec<LocalProject>, Failure> {
-    let response =
-        client.ask(Kind::Read, ListLocalProjectsRequest {}).await.map(Some).or_else(Failure::unless_unimplemented)?;
-    let response = response.ok_or_else(|| {
-        Failure::Other("the running cluster is too old for `drydock dev`: stop or upgrade it".to_owned())
-    })?;
-    Ok(response.projects)
+    Ok(client.ask(Kind::Read, ListLocalProjectsRequest {}).await?.projects)
 }
 
 async fn find(client: &Client, name: &str) -> Result<Option<LocalProject>, Failure> {

@@ -20,7 +20,7 @@ pub struct AwsFlags {
     /// Forwards requests for services that Drydock lacks to another local cloud, such as moto's server or LocalStack at
     /// http://127.0.0.1:5000. Without this option, they are refused. To forward one service, write SERVICE=URL, such as
     /// dynamodb=http://127.0.0.1:8000; repeat for more.
-    #[arg(long, visible_alias = "beyond", value_name = "URL", value_parser = fallback_endpoint)]
+    #[arg(long, value_name = "URL", value_parser = fallback_endpoint)]
     fallback_endpoint: Vec<(Option<String>, String)>,
     /// Services that Drydock serves itself despite a fallback endpoint, such as sqs,sns.
     #[arg(long, value_name = "SERVICES", value_delimiter = ',')]

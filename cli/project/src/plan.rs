@@ -28,6 +28,8 @@ pub struct Plan {
     pub setup: Vec<SetupCommand>,
     /// What may reach other machines.
     pub outside: Outside,
+    /// Whether networks and permissions fail as on AWS, if the project says.
+    pub like_aws: Option<bool>,
     /// What the user should know, such as the settings of a Compose file that have no equivalent.
     pub notes: Vec<String>,
 }
@@ -140,6 +142,8 @@ pub struct Converted {
     /// The file and the line that each resource was converted from, by its logical id. Those of its properties have the logical id and a
     /// JSON pointer, such as `Service/LoadBalancers/0`.
     pub places: BTreeMap<String, (PathBuf, u32)>,
+    /// The logical id of a task role that the conversion has invented.
+    pub invented_role: Option<String>,
 }
 
 /// An image that is built from the project's files.

@@ -176,7 +176,7 @@ async fn of_docker(
 async fn login(context: &Context, image: &str) -> Option<DockerCredentials> {
     let outside = context.client.ask(Kind::Read, DescribeOutsideRequest { with_mentions: false }).await;
     // A caller who may not read the projects works with a closed cluster, and not with that of `drydock dev`.
-    let outside = outside.or_else(Failure::unless_unimplemented).or_else(Failure::unless_denied).ok()?;
+    let outside = outside.or_else(Failure::unless_denied).ok()?;
     if outside.withholds_registry_logins {
         return None;
     }

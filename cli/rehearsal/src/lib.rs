@@ -184,7 +184,7 @@ fn decide(mut draft: Draft, screen: &Screen) -> Result<(), Failure> {
     }
     match played.broken() {
         Some(broken) if !is_wanted(screen) => {
-            Err(Failure::Partly(format!("{broken} in the rehearsal: nothing is deployed")))
+            Err(Failure::Wait(format!("{broken} in the rehearsal: nothing is deployed")))
         }
         _ => Ok(()),
     }
@@ -244,7 +244,7 @@ fn tell(arguments: &Arguments, mut draft: Draft, screen: &Screen) -> Result<(), 
     if !failed.is_empty() {
         return Err(Failure::Usage(failed.join("\n")));
     }
-    played.broken().map_or(Ok(()), |broken| Err(Failure::Partly(broken)))
+    played.broken().map_or(Ok(()), |broken| Err(Failure::Wait(broken)))
 }
 
 /// Whether a file can be written there, before a rehearsal that may take minutes. Leaves all as it was.

@@ -46,7 +46,7 @@ fn is_for(resource: &Value, service: &Service) -> bool {
 impl Policies {
     pub(super) async fn read(origin: Origin<'_>, services: &[CreateServiceRequest]) -> Result<Self, Failure> {
         let list = |part: &'static str, call: Call, request: Value, field: &'static str| async move {
-            let items = origin.list(call, request, field).await.or_else(Failure::unless_unimplemented);
+            let items = origin.list(call, request, field).await;
             origin.optional(part, items).map(Option::unwrap_or_default)
         };
         let scaling = |call, field| list("auto scaling", call, json!({ "ServiceNamespace": "ecs" }), field);

@@ -67,8 +67,8 @@ pub struct Arguments {
     /// The container runtime. `auto` uses Docker if an engine is reachable, and otherwise simulates containers.
     #[arg(long, value_enum, default_value_t)]
     runtime: Runtime,
-    /// Makes mistakes fail as they do on AWS, like `drydock up --like-aws`.
-    #[arg(long)]
+    /// Whether networks and permissions fail as they would on AWS. With `false`, such mistakes are only reported.
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", default_value_t = true, action = clap::ArgAction::Set)]
     like_aws: bool,
     #[command(flatten)]
     gate: Gate,

@@ -9,7 +9,7 @@ use drydock_model::task_definition::validate_registration;
 use drydock_proto::ecs::{CreateServiceRequest, RegisterTaskDefinitionRequest};
 use serde_json::{Value, from_value, json};
 
-use crate::fake::{Ran, Server, command};
+use crate::fake::{Ran, command};
 
 const DEFINITION: &str = r#"{"family": "web", "containerDefinitions": [
     {"name": "app", "image": "shop:1", "memory": 64, "portMappings": [{"containerPort": 8080}]}]}"#;
@@ -53,16 +53,6 @@ fn what_cannot_be_deployed_is_said_before_anything_starts() {
         assert!(ran.code == 2 && ran.err.contains(part), "{arguments:?}, no {part:?}: {ran:?}");
     }
     assert_eq!(std::fs::read_dir(folder.path().join("tmp")).unwrap().count(), 0, "no cluster was begun");
-}
-
-#[test]
-fn scripts_that_know_the_name_as_that_of_container_instances_still_work() {
-    let server = Server::start();
-    let ran = server.run(&["ci", "list", "--status", "DRAINING"]);
-    assert_eq!(ran.code, 0, "{ran:?}");
-    assert!(server.fake.take_asked()[0].starts_with("list_container_instances"));
-    let help = server.run(&["ci", "--help"]).out;
-    assert!(help.contains("--task-definition <FILE>") && !help.contains("deregister"), "{help}");
 }
 
 #[test]

@@ -13,7 +13,10 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use tokio_stream::wrappers::{ReceiverStream, TcpListenerStream};
+use tonic::body::Body;
+use tonic::codegen::{BoxFuture, http};
 use tonic::metadata::MetadataValue;
+use tonic::server::{Grpc, NamedService, UnaryService};
 use tonic::{Code, Request, Response, Status, Streaming};
 
 /// What the next call of an operation is answered with; the last one stays.
@@ -281,6 +284,44 @@ impl Control for Fake {
     }
 }
 
+/// The services that no test scripts, each with the first field of its responses.
+const EMPTY: [(&str, &str); 3] = [
+    ("drydock.control.v1.Findings", ""),
+    ("drydock.control.v1.LocalProjects", ""),
+    ("drydock.recorded.v1.Recorded", "{}"),
+];
+
+/// One of them, in a cluster that has nothing of its kind.
+#[derive(Clone)]
+struct Empty<const AT: usize>;
+
+impl<const AT: usize> NamedService for Empty<AT> {
+    const NAME: &'static str = EMPTY[AT].0;
+}
+
+impl<const AT: usize> UnaryService<()> for Empty<AT> {
+    type Response = String;
+    type Future = std::future::Ready<Result<Response<String>, Status>>;
+
+    fn call(&mut self, _: Request<()>) -> Self::Future {
+        std::future::ready(Ok(Response::new(EMPTY[AT].1.to_owned())))
+    }
+}
+
+impl<const AT: usize> tonic::codegen::Service<http::Request<Body>> for Empty<AT> {
+    type Response = http::Response<Body>;
+    type Error = std::convert::Infallible;
+    type Future = BoxFuture<Self::Response, Self::Error>;
+
+    fn poll_ready(&mut self, _: &mut std::task::Context<'_>) -> std::task::Poll<Result<(), Self::Error>> {
+        std::task::Poll::Ready(Ok(()))
+    }
+
+    fn call(&mut self, request: http::Request<Body>) -> Self::Future {
+        Box::pin(async { Ok(Grpc::new(tonic_prost::ProstCodec::default()).unary(Self, request).await) })
+    }
+}
+
 /// A fake that listens, on a runtime of its own.
 pub struct Server {
     pub fake: Fake,
@@ -297,6 +338,9 @@ impl Server {
         let service = tonic::transport::Server::builder()
             .add_service(EcsServer::new(fake.clone()))
             .add_service(ControlServer::new(fake.clone()))
+            .add_service(Empty::<0>)
+            .add_service(Empty::<1>)
+            .add_service(Empty::<2>)
             .serve_with_incoming(TcpListenerStream::new(listener));
         runtime.spawn(service);
         Self { fake, address, _runtime: runtime }

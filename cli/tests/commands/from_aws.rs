@@ -237,7 +237,7 @@ fn a_full_auto_scaling_group_grows_up_to_its_maximum() {
     let group = json!({ "AutoScalingGroupName": "fleet", "MaxSize": 3 });
     account.respond("describe-auto-scaling-groups", "fleet", json!({ "AutoScalingGroups": [group] }));
     account.rehearse("--until 2m --scale trainer=3 --scale web=9 --drain i-2", 0);
-    account.rehearse("--until 2m --scale trainer=4", 1);
+    account.rehearse("--until 2m --scale trainer=4", 4);
 }
 
 #[test]
@@ -288,7 +288,7 @@ fn only_resources_that_aws_reports_as_missing_are_hazards() {
         ANY,
         json!({ "pullThroughCacheRules": [{ "ecrRepositoryPrefix": "hub" }] }),
     );
-    let text = account.rehearse("--deploy web=web:8 --write next.json", 1);
+    let text = account.rehearse("--deploy web=web:8 --write next.json", 4);
     let scenario = account.json("next.json");
     let causes: Vec<&str> =
         scenario["hazards"].as_array().unwrap().iter().map(|hazard| hazard["cause"].as_str().unwrap()).collect();

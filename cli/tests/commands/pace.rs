@@ -200,15 +200,15 @@ fn whether_an_image_is_there_is_asked_of_who_can_know() {
             0,
             "r.example/web:2 is available: this machine's Docker, which runs the cluster's tasks, has it",
         ),
-        (true, false, denied, 1, "doesn't have it and can't pull it (denied)"),
-        (false, true, no, 1, "r.example/web:2 isn't available: its registry doesn't have it"),
+        (true, false, denied, 4, "doesn't have it and can't pull it (denied)"),
+        (false, true, no, 4, "r.example/web:2 isn't available: its registry doesn't have it"),
         (false, false, yes, 0, "its registry has it; the instances' pull permissions weren't checked"),
         (false, true, denied, 0, "r.example/web:2 is assumed to be available"),
     ] {
         let ran =
             Cluster::new(running(), docker(runs_tasks, has_image, registry)).run("simulate --deploy web=new.json");
         has(&ran, code, &[told]);
-        assert_eq!(ran.out.contains("the circuit breaker trips after 0."), code == 1, "{}", ran.out);
+        assert_eq!(ran.out.contains("the circuit breaker trips after 0."), code == 4, "{}", ran.out);
     }
 }
 
@@ -230,9 +230,9 @@ fn what_is_written_plays_the_same_without_a_cluster() {
 fn the_command_line_names_instances_and_is_told_what_is_wrong() {
     let cluster = Cluster::new(running(), None);
     for (line, code, told) in [
-        ("--drain ab --until 1m", 1, "instance z-1 is drained"),
+        ("--drain ab --until 1m", 4, "instance z-1 is drained"),
         ("--lose z --agent-only --until 1m", 0, "web: steady throughout; 2 running"),
-        ("--lose z-1 --until 1m", 1, "web: not steady at the end; 0 to 2 running"),
+        ("--lose z-1 --until 1m", 4, "web: not steady at the end; 0 to 2 running"),
         ("--drain y", 2, "--drain y: no zone or ACTIVE instance with an agent has this name; the zones are z"),
         ("--scale wep=3", 2, "--scale wep=3: there is no service wep"),
         ("--scale web=5001", 2, "--scale web=5001: 5000 tasks at most"),
@@ -249,7 +249,7 @@ fn the_command_line_names_instances_and_is_told_what_is_wrong() {
 fn a_script_deploys_only_what_holds_in_the_rehearsal() {
     for (registry, rehearse, code, told) in [
         ((200, ""), "--rehearse", 0, "web: steady after 29 s (10 of 10)"),
-        ((404, "manifest unknown"), "--rehearse", 1, " met in the rehearsal: nothing is deployed"),
+        ((404, "manifest unknown"), "--rehearse", 4, " met in the rehearsal: nothing is deployed"),
         (
             (404, "manifest unknown"),
             "--rehearse",
@@ -338,8 +338,8 @@ fn many_seeds_tell_their_futures_and_how_often_an_expectation_holds() {
     assert_eq!((futures.len(), &slow["seeds"]), (2, &told["futures"]["verdicts"][0]["brokenBy"]), "{futures:?}");
     let (count, seed) = (slow["seeds"].as_array().unwrap().len(), slow["seeds"][0].to_string());
     let (future, odds) = (format!(" 20 s ({count}"), format!("(passed in {} of 8; with --seed {seed}, ", 8 - count));
-    has(&rehearse(3, rest, &flags), 1, &[&future, &odds, "at the end (in all 8)"]);
-    has(&rehearse(3, rest, &["--scale", "web=4", "--seed", &seed]), 1, &["web: steady after 20 s"]);
+    has(&rehearse(3, rest, &flags), 4, &[&future, &odds, "at the end (in all 8)"]);
+    has(&rehearse(3, rest, &["--scale", "web=4", "--seed", &seed]), 4, &["web: steady after 20 s"]);
 }
 
 /// Rehearses a second task of a service behind a load balancer, and returns the seconds until the service is steady. The first task

@@ -22,7 +22,9 @@ fn comments_and_line_ends_are_no_part_of_a_value_and_an_empty_file_is_refused() 
     let codes = ["Memory=1024 # note\n", "Cpu=512\rMemory=1024\r", "Memory=1000\n", ""].map(|text| {
         std::fs::write(folder.path().join("dev.params"), text).unwrap();
         let mut check = command(&["check", "-f", "stack.yaml", "--parameter-file", "dev.params"]);
-        Ran::of(check.current_dir(folder.path()).output().unwrap()).code
+        let ran = Ran::of(check.current_dir(folder.path()).output().unwrap());
+        (ran.code, ran.out.contains("FAILED"))
     });
-    assert_eq!(codes, [0, 0, 4, 2]);
+    // The template has no service, so even a correct one is incomplete.
+    assert_eq!(codes, [(4, false), (4, false), (4, true), (2, false)]);
 }

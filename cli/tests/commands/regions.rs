@@ -104,44 +104,25 @@ fn a_command_stays_in_the_cluster_of_its_file() {
 }
 
 #[test]
-fn controllers_of_an_earlier_release_are_asked_as_before() {
-    let server = Server::start();
-    server.fake.answers("locate", &[Answer::Error(Code::Unimplemented, "", "")]);
-    server.fake.answers("survey", &[Answer::Error(Code::Unimplemented, "", "")]);
-    server.fake.ok("status", json!({ "leaderId": 1 }));
-    for words in [&["service", "scale", "api", "1"][..], &["status"]] {
-        let ran = server.run(words);
-        assert_eq!((ran.code, ran.err.as_str()), (0, ""));
-    }
-    let check = server.run(&["check"]);
-    assert!(check.code == 1 && check.err.contains("too old to have findings"), "{check:?}");
-}
-
-#[test]
-fn status_covers_all_regions_and_the_services_that_it_does_not_list() {
+fn status_covers_all_regions() {
     let server = Server::start();
     server.fake.ok("status", json!({ "leaderId": 1, "region": "home", "otherRegions": ["eu"] }));
     let clusters = |names: &[&str]| Answer::Ok(json!({ "clusterArns": names }));
     server.fake.ok("describe_clusters", json!({ "clusters": [{ "clusterName": "shop", "status": "ACTIVE" }] }));
     let queue = json!({ "region": "eu", "kind": "SQS queue", "name": "jobs", "consequence": "it is idle" });
-    let worker = json!({ "location": place("eu/shop/worker"), "recordedDependencies": [{ "resource": queue }] });
-    server.fake.ok("survey", json!({ "services": [worker], "recordedResources": [queue] }));
-    let waits = json!([{ "kind": "GRACE", "tasks": 1, "until": 30 }]);
-    server.fake.ok("explain_service", json!({ "now": 0, "service": { "status": "ACTIVE" }, "waits": waits }));
+    server.fake.ok("survey", json!({ "recordedResources": [queue] }));
     let run = |words: &[&str]| {
         server.fake.answers("list_clusters", &[clusters(&[]), clusters(&["shop"])]);
         server.run(words)
     };
-    let problems = "worker is unhealthy: 1 task failing health checks within the grace period, which ends in 30 s.\n\
-                    worker depends on SQS queue jobs, which is only recorded: it is idle.\n";
     let piped = run(&["status"]);
     assert!(piped.out.contains("cluster shop  ACTIVE  0 services, no tasks  in eu\n"), "{piped:?}");
-    assert_eq!(piped.err, problems);
+    assert_eq!(piped.err, "");
     let wide = run(&["status", "--wide"]).out;
     let recorded = "SQS queue jobs in eu is only recorded: it is idle.\n";
-    assert!(wide.starts_with(&format!("cluster shop in eu: no tasks\n\n{problems}\n{recorded}")), "{wide}");
+    assert!(wide.starts_with(&format!("cluster shop in eu: no tasks\n\n{recorded}")), "{wide}");
     let document: Value = serde_json::from_str(&run(&["status", "--output", "json"]).out).unwrap();
-    assert_eq!((&document["problems"][1]["region"], &document["recordedResources"]), (&json!("eu"), &json!([queue])));
+    assert_eq!(document["recordedResources"], json!([queue]));
 }
 
 #[test]

@@ -104,7 +104,7 @@ fn services_on_fargate_run_on_the_scenarios_hosts_in_the_zones_of_their_subnets(
     }
     // What if it lay elsewhere?
     let ran = rehearse(&server, &format!("until: 2m\nsubnets: {{ subnet-1: a }}\ninstances:\n{hosts}{expected}"));
-    assert!(ran.code == 1 && ran.out.contains("FAILED  expect[0]"), "{ran:?}");
+    assert!(ran.code == 4 && ran.out.contains("FAILED  expect[0]"), "{ran:?}");
 }
 
 #[test]

@@ -246,19 +246,19 @@ fn instances_and_controllers() {
         expect![[
             r#"update_container_instances_state {"cluster":"default","containerInstances":["fedcba9876543210fedcba9876543210"],"status":"ACTIVE"}"#
         ]],
-        &["ci", "activate", id],
+        &["container-instance", "activate", id],
     );
     e(
         expect![[
             r#"deregister_container_instance {"cluster":"default","containerInstance":"fedcba9876543210fedcba9876543210","force":true}"#
         ]],
-        &["ci", "deregister", id, "--force"],
+        &["container-instance", "deregister", id, "--force"],
     );
     e(
         expect![[
             r#"list_container_instances (strong) {"cluster":"default","filter":"attribute:x == y","maxResults":100,"status":"DRAINING"}"#
         ]],
-        &["ci", "list", "--status", "DRAINING", "--filter", "attribute:x == y"],
+        &["container-instance", "list", "--status", "DRAINING", "--filter", "attribute:x == y"],
     );
     e(
         expect![[r#"

@@ -77,7 +77,7 @@ fn flags_alone_show_that_a_short_delay_cuts_long_requests() {
     let shop = Shop::new();
     let deploy =
         |delay| shop.simulate(&format!("shop.json --deploy web --request-time 45s --deregistration-delay {delay}"));
-    assert_eq!([deploy("1").code, deploy("1m").code], [1, 0]);
+    assert_eq!([deploy("1").code, deploy("1m").code], [4, 0]);
 }
 
 #[test]
@@ -190,7 +190,7 @@ fn settings_from_flags_stay_fixed() {
     );
     assert_eq!(advice["commands"][1], "drydock service update web --maximum-percent 150");
     let ran = Shop::new().simulate("shop.json --tune web --deregistration-delay 1 --request-time 45s");
-    assert!(ran.code == 1 && ran.out.contains("requests in flight are cut off"), "{ran:?}");
+    assert!(ran.code == 4 && ran.out.contains("requests in flight are cut off"), "{ran:?}");
 }
 
 #[test]

@@ -180,7 +180,7 @@ fn data_is_kept_between_runs() {
     up.says("Ctrl-C stops everything");
     assert_eq!(layout(&folder), before);
     assert_eq!(drydock(&folder, &["td", "list"]).out, tasks);
-    let instances = drydock(&folder, &["ci", "list"]).out;
+    let instances = drydock(&folder, &["container-instance", "list"]).out;
     assert_eq!(instances.lines().filter(|line| line.contains("ACTIVE")).count(), 2, "{instances}");
     up.stop();
 

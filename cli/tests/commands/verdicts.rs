@@ -74,7 +74,7 @@ impl Rehearsal {
     /// Asserts that the deployment fails with this verdict, and has no problem with the flags at the verdict's end.
     #[track_caller]
     fn assert_repaired(&self, verdict: &str) {
-        assert_verdict(&self.deploy(""), 1, verdict);
+        assert_verdict(&self.deploy(""), 4, verdict);
         let (_, flags) = verdict.strip_suffix(").").unwrap().rsplit_once('(').unwrap();
         assert_completes(&self.deploy(flags));
     }
@@ -125,7 +125,7 @@ fn a_container_that_starts_slowly_differs_from_one_that_never_passes() {
         "* roll back: container app needs 20 s to respond, but its health check's startPeriod is 0 s*(--health-check-grace-period 30).",
     );
     rehearsal.scenario["images"] = json!([{ "image": "web:2", "unhealthy_after": "0s" }]);
-    assert_verdict(&rehearsal.deploy(""), 1, "* roll back: container app fails its health check; *.");
+    assert_verdict(&rehearsal.deploy(""), 4, "* roll back: container app fails its health check; *.");
 }
 
 #[test]
@@ -145,7 +145,7 @@ fn tasks_that_fail_are_described() {
     ] {
         assert_verdict(
             &Rehearsal::new(image).deploy(""),
-            1,
+            4,
             &format!("The deployment of web would roll back: {cause}*."),
         );
     }
@@ -204,13 +204,13 @@ fn without_a_load_balancer_requests_have_the_stop_timeout() {
     let rehearsal = Rehearsal::new(json!({})).without_load_balancer().with_requests("30s");
     assert_completes(&rehearsal.deploy(""));
     let verdict = "* requests take up to 31 s, but stopTimeout is 30 s; set stopTimeout to at least 40.";
-    assert_verdict(&rehearsal.with_requests("31s").deploy(""), 1, verdict);
+    assert_verdict(&rehearsal.with_requests("31s").deploy(""), 4, verdict);
 }
 
 #[test]
 fn unchecked_tasks_replace_the_old_ones_before_they_are_ready() {
     let rehearsal = Rehearsal::new(json!({ "ready_after": "70s" })).without_load_balancer().with_requests("1s");
-    assert_verdict(&rehearsal.deploy(""), 1, "* no task responds for 30 s, because the old tasks stop before *.");
+    assert_verdict(&rehearsal.deploy(""), 4, "* no task responds for 30 s, because the old tasks stop before *.");
 }
 
 #[test]
@@ -232,13 +232,13 @@ fn tasks_without_a_place_name_what_is_missing() {
     rehearsal.container["memory"] = json!(5_000);
     let verdict = "The service web wouldn't be in steady state after 3 min: 1 task can't be placed, because a task needs 5000 MiB of \
                    memory and the closest instance has 3192 left; add instances, or lower memory.";
-    assert_verdict(&rehearsal.run("--scale web=3"), 1, verdict);
+    assert_verdict(&rehearsal.run("--scale web=3"), 4, verdict);
     rehearsal.container["memory"] = json!(128);
     rehearsal.scenario["services"][0]["request"]["placementConstraints"] = json!([{ "type": "distinctInstance" }]);
-    assert_verdict(&rehearsal.run("--drain a-1"), 1, "* meets the constraint distinctInstance; *.");
+    assert_verdict(&rehearsal.run("--drain a-1"), 4, "* meets the constraint distinctInstance; *.");
     let mut rehearsal = Rehearsal::new(json!({}));
     rehearsal.container["portMappings"][0]["hostPort"] = json!(80);
-    assert_verdict(&rehearsal.deploy(""), 1, "* wouldn't finish * host port 80 is taken; *.");
+    assert_verdict(&rehearsal.deploy(""), 4, "* wouldn't finish * host port 80 is taken; *.");
 }
 
 #[test]
@@ -250,7 +250,7 @@ fn an_alarm_is_named() {
         "EvaluationPeriods": 1, "Threshold": 1, "ComparisonOperator": "GreaterThanThreshold" }]);
     service["request"]["deploymentConfiguration"]["alarms"] =
         json!({ "alarmNames": ["errors"], "enable": true, "rollback": true });
-    assert_verdict(&rehearsal.deploy("--until 5m"), 1, "* roll back: the alarm errors goes off; *.");
+    assert_verdict(&rehearsal.deploy("--until 5m"), 4, "* roll back: the alarm errors goes off; *.");
 }
 
 #[test]
@@ -295,7 +295,7 @@ fn a_hazard_replaces_its_symptom_in_text_json_and_the_report() {
     rehearsal.scenario["hazards"] = json!([{ "service": "web", "deploy": 1, "kind": "CANNOT_START", "fails": true, "cause": cause, "fix": "create it" }]);
     rehearsal.scenario["unchecked"] = json!(["the memory of app"]);
     let ran = rehearsal.deploy("--report report.html");
-    assert_verdict(&ran, 1, &format!("The deployment of web would roll back: {cause}; create it."));
+    assert_verdict(&ran, 4, &format!("The deployment of web would roll back: {cause}; create it."));
     assert_eq!(ran.out.lines().nth(1), Some("- Not checked: the memory of app."));
     let page = std::fs::read_to_string(rehearsal.folder.path().join("report.html")).unwrap();
     assert!(page.contains("</header><h2>Verdict</h2><p class=\"broken\">The deployment") && !page.contains("<db>"));
@@ -303,7 +303,7 @@ fn a_hazard_replaces_its_symptom_in_text_json_and_the_report() {
     let problem = json!({ "service": "web", "severity": "failure", "kind": "cannotStart", "cause": cause, "fix": "create it", "flags": null });
     assert_eq!((&verdict["passed"], &verdict["problems"]), (&json!(false), &json!([problem])));
     rehearsal.scenario["services"][0]["request"]["deploymentConfiguration"] = json!({});
-    assert_verdict(&rehearsal.deploy(""), 1, "The deployment of web would never complete: the secret *.");
+    assert_verdict(&rehearsal.deploy(""), 4, "The deployment of web would never complete: the secret *.");
 }
 
 #[test]
@@ -314,18 +314,18 @@ fn the_expectations_of_a_scenario_decide_its_exit_code() {
     assert_verdict(&ran, 0, "The deployment of web would lose *).");
     assert!(ran.out.contains("so the exit code is 0"), "{ran:?}");
     rehearsal.scenario["expect"] = json!([{ "running_never_above": { "service": "web", "count": 2 } }]);
-    assert_verdict(&rehearsal.deploy(""), 1, "The expectation that web never has more than 2 RUNNING wasn't met: *.");
+    assert_verdict(&rehearsal.deploy(""), 4, "The expectation that web never has more than 2 RUNNING wasn't met: *.");
 }
 
 #[test]
 fn an_outcome_of_some_seeds_has_its_frequency_and_a_seed_that_reproduces_it() {
     let rehearsal = Rehearsal::new(json!({ "ready_after": "1s-14s" }));
     let ran = rehearsal.deploy("--seeds 8");
-    assert_verdict(&ran, 1, "The deployment of web would roll back in * of 8 runs (--seed *): tasks need *).");
+    assert_verdict(&ran, 4, "The deployment of web would roll back in * of 8 runs (--seed *): tasks need *).");
     assert!(ran.out.contains(" in the other runs.\n"), "{ran:?}");
     let (_, rest) = ran.out.split_once("(--seed ").unwrap();
     let (seed, _) = rest.split_once(')').unwrap();
-    assert_verdict(&rehearsal.deploy(&format!("--seed {seed}")), 1, "The deployment of web would roll back: *).");
+    assert_verdict(&rehearsal.deploy(&format!("--seed {seed}")), 4, "The deployment of web would roll back: *).");
 }
 
 #[test]
@@ -362,7 +362,7 @@ fn tasks_that_crash_after_their_deployment_are_a_failure() {
     let ran = Rehearsal::new(json!({ "exits_after": "100s", "exit_code": 1 })).deploy("");
     assert_verdict(
         &ran,
-        1,
+        4,
         "The service web would keep losing tasks: the essential container app exits with code 1; *.",
     );
 }

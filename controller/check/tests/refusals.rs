@@ -89,12 +89,12 @@ fn a_database_that_is_only_recorded_follows_the_rules_of_one_that_runs() {
         one("AWS::RDS::DBInstance", properties)
     };
     assert!(
-        expect(&database("app", "short"), Verdict::WouldFailOnAws, "refused-on-aws")
+        expect(&database("app", "short"), Verdict::WouldFailOnAws, "invalid-resource")
             .cause
             .contains("MasterUserPassword")
     );
     assert!(
-        expect(&database("rdsadmin", "long enough"), Verdict::WouldFailOnAws, "refused-on-aws")
+        expect(&database("rdsadmin", "long enough"), Verdict::WouldFailOnAws, "invalid-resource")
             .cause
             .contains("reserved")
     );

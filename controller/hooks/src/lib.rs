@@ -74,7 +74,7 @@ impl Services {
         Self { traces: traces::Traces::new(traces), dynamodb: dynamodb::DynamoDb::new(data_folder), ..Self::default() }
     }
 
-    pub fn all(&self) -> [&dyn Hooks; 29] {
+    pub fn all(&self) -> [&dyn Hooks; 30] {
         [
             &self.certificates,
             &self.cloudwatch,
@@ -93,6 +93,7 @@ impl Services {
             &codepipeline::Pipelines,
             &databases::Databases,
             &ec2::Ec2,
+            &mail::Mail,
             &edges::frontends::Certified,
             &edges::sign_in::PublicKeys,
             &elb::Ingress,

@@ -1,9 +1,10 @@
-//! Writes the records of the requests that AWS would have refused. A record that is lost is written after the next such request.
+//! Writes the records of the requests that AWS may refuse. A record that is lost is written after the next such request.
 
 use std::sync::Arc;
 
-use drydock_kit::restrictions::RECORD;
-use drydock_kit::{AwsError, Call, Query, Restriction, Scope};
+use drydock_kit::advisories::RECORD;
+use drydock_kit::{Advisory, AwsError, Call, Query, Scope};
+pub use drydock_requests::restrictions::Sender;
 use drydock_requests::{Request, restrictions};
 use drydock_state::Command;
 use tokio::sync::Semaphore;
@@ -49,26 +50,17 @@ impl Hooks for Restrictions {
 }
 
 impl dyn Host + '_ {
-    /// Reports that a request breaks a rule which the caller has judged itself. Fails with `error` under the setting `like_aws`.
-    pub fn tolerate(
-        &self,
-        scope: &Scope,
-        restriction: &Restriction,
-        operation: &str,
-        resource: &str,
-        error: AwsError,
-    ) -> Result<(), AwsError> {
+    /// Reports that a request breaks a rule which the caller has judged itself.
+    pub fn advise(&self, scope: &Scope, advisory: &Advisory, operation: &str, resource: &str, error: AwsError) {
         let version = self.view().now();
         let query = Query::at(&version.state, scope, self.clock().now_ms());
-        let record = restriction.tolerate(&query, operation, resource, Err(error))?;
-        record_in_background(self, scope, Vec::from_iter(record));
-        Ok(())
+        record_in_background(self, scope, Vec::from_iter(advisory.record(&query, operation, resource, Err(error))));
     }
 }
 
 /// See [`restrictions::judge`].
-pub fn judge(host: &dyn Host, scope: &Scope, request: &Request) -> Result<Vec<Call>, AwsError> {
-    restrictions::judge(&Query::at(&host.view().now().state, scope, host.clock().now_ms()), request)
+pub fn judge(host: &dyn Host, scope: &Scope, request: &Request, sender: Sender) -> Result<Vec<Call>, AwsError> {
+    restrictions::judge(&Query::at(&host.view().now().state, scope, host.clock().now_ms()), request, sender)
 }
 
 /// A write waits for its records, so that a check which follows the write sees them, and a correction can't overtake them.
@@ -76,7 +68,7 @@ pub async fn record(host: &dyn Host, scope: &Scope, records: Vec<Call>) {
     for record in records {
         let caller = Box::new(Caller::named(scope.clone(), "checks".to_owned()));
         if let Err(error) = host.tell_leader(&caller, TELL, record.request).await {
-            tracing::debug!(%error, "a request that AWS refuses wasn't recorded");
+            tracing::debug!(%error, "a request that AWS may refuse wasn't recorded");
         }
     }
 }

@@ -4,7 +4,7 @@
 use std::collections::VecDeque;
 
 use drydock_model::managed::Engines;
-use drydock_state::command::{SCHEMA_CALLS, SCHEMA_KEPT_DATA, SCHEMA_STRICTER};
+use drydock_state::command::{SCHEMA_CALLS, SCHEMA_KEPT_DATA, SCHEMA_SEALED, SCHEMA_STRICTER};
 use drydock_state::row::FAST_DIVISOR;
 use drydock_state::{Command, Settings, State};
 
@@ -36,6 +36,8 @@ pub struct Given {
     pub like_aws: Option<bool>,
     /// [`Settings::skip_unsupported`], likewise.
     pub skip_unsupported: Option<bool>,
+    /// [`Settings::skips_delays`], likewise.
+    pub skips_delays: Option<bool>,
 }
 
 /// Quotas that are to hold from now on; those that aren't named stay as they are.
@@ -72,6 +74,7 @@ impl Opening {
             managed_engines: given.managed_engines.filter(|_| state.schema() >= SCHEMA_STRICTER),
             like_aws: given.like_aws.filter(|_| state.schema() >= SCHEMA_KEPT_DATA),
             skip_unsupported: given.skip_unsupported.filter(|_| state.schema() >= SCHEMA_KEPT_DATA),
+            skips_delays: given.skips_delays.filter(|_| state.schema() >= SCHEMA_SEALED),
             ..Given::of(state.settings())
         };
         let given = if is_new { given } else { lasting };
@@ -134,6 +137,7 @@ fn settings(defaults: Settings, given: Given) -> Option<Settings> {
         managed_engines: given.managed_engines.unwrap_or(defaults.managed_engines),
         like_aws: given.like_aws.unwrap_or(defaults.like_aws),
         skip_unsupported: given.skip_unsupported.unwrap_or(defaults.skip_unsupported),
+        skips_delays: given.skips_delays.unwrap_or(defaults.skips_delays),
         ..defaults
     };
     (wanted != defaults).then_some(wanted)

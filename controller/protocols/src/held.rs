@@ -24,35 +24,15 @@ impl Misfit {
 /// AWS's JSON writes these floats as texts, because JSON has no such numbers.
 const NOT_FINITE: [&str; 3] = ["NaN", "Infinity", "-Infinity"];
 
-/// How closely a document must follow the model.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Fit {
-    Exact,
-    Loose,
-}
-
 impl Model<'_> {
     /// The members of a request.
     ///
     /// # Errors
     /// The body isn't JSON, or isn't that request.
     pub fn held(&self, operation: &str, document: &[u8]) -> Result<Value, Misfit> {
-        self.read_request(operation, document, Fit::Exact)
-    }
-
-    /// Like [`Self::held`], but members may be missing, an enum may have any value, and texts, numbers and booleans are converted
-    /// into each other. The result still has the model's types.
-    ///
-    /// # Errors
-    /// The body isn't JSON, or a member can't be converted.
-    pub fn held_loosely(&self, operation: &str, document: &[u8]) -> Result<Value, Misfit> {
-        self.read_request(operation, document, Fit::Loose)
-    }
-
-    fn read_request(&self, operation: &str, document: &[u8], fit: Fit) -> Result<Value, Misfit> {
         let misfit = |error: serde_json::Error| Misfit { path: String::new(), text: error.to_string() };
         let document: Value = serde_json::from_slice(document).map_err(misfit)?;
-        self.structure(self.request(operation).unwrap_or_default(), document, "", fit)
+        self.structure(self.request(operation).unwrap_or_default(), document, "")
     }
 
     /// Removes the values of a response that have another type than in the model, and returns their paths. Releases that didn't check
@@ -78,7 +58,7 @@ impl Model<'_> {
                 entries.retain(|_, entry| self.keeps(of, entry, at, removed))
             }
             (of, value) => {
-                if self.value(of, value.clone(), at, Fit::Exact).is_err() {
+                if self.value(of, value.clone(), at).is_err() {
                     removed.push(at.to_owned());
                     return false;
                 }
@@ -87,42 +67,41 @@ impl Model<'_> {
         true
     }
 
-    fn structure(&self, name: &str, value: Value, at: &str, fit: Fit) -> Result<Value, Misfit> {
+    fn structure(&self, name: &str, value: Value, at: &str) -> Result<Value, Misfit> {
         let Value::Object(mut given) = value else { return Err(unlike(&value, "a structure", at)) };
         let mut found = Map::new();
         for member in self.members(name) {
             let path = if at.is_empty() { member.name.to_owned() } else { format!("{at}.{}", member.name) };
             let Some(value) = given.remove(member.name).filter(|value| !value.is_null()) else {
-                if fit == Fit::Exact && self.needs(name).contains(&member.name) {
+                if self.needs(name).contains(&member.name) {
                     return Err(Misfit { path, text: Misfit::MISSING.to_owned() });
                 }
                 continue;
             };
             let words = self.words(name, member.name);
             if let Value::String(word) = &value
-                && fit == Fit::Exact
                 && !words.is_empty()
                 && !words.contains(&word.as_str())
             {
                 let text = format!("unknown value `{word}`, expected one of: {}", words.join(", "));
                 return Err(Misfit { path, text });
             }
-            found.insert(member.name.to_owned(), self.value(&member.of, value, &path, fit)?);
+            found.insert(member.name.to_owned(), self.value(&member.of, value, &path)?);
         }
         Ok(Value::Object(found))
     }
 
-    fn value(&self, of: &Type<'_>, value: Value, at: &str, fit: Fit) -> Result<Value, Misfit> {
+    fn value(&self, of: &Type<'_>, value: Value, at: &str) -> Result<Value, Misfit> {
         Ok(match (of, value) {
-            (Type::Structure(name), value) => self.structure(name, value, at, fit)?,
+            (Type::Structure(name), value) => self.structure(name, value, at)?,
             (Type::List { of, .. }, Value::Array(items)) => {
-                let each = |(number, value)| self.value(of, value, &format!("{at}[{number}]"), fit);
+                let each = |(number, value)| self.value(of, value, &format!("{at}[{number}]"));
                 Value::Array(items.into_iter().enumerate().map(each).collect::<Result<_, _>>()?)
             }
             (Type::Map { of, .. }, Value::Object(entries)) => {
                 let each = |(name, value)| {
                     let path = format!("{at}.{name}");
-                    Ok((name, self.value(of, value, &path, fit)?))
+                    Ok((name, self.value(of, value, &path)?))
                 };
                 // As in a structure, a null stands for a missing text.
                 let present = entries.into_iter().filter(|(_, value)| !value.is_null() || **of != Type::Text);
@@ -136,10 +115,6 @@ impl Model<'_> {
             (Type::Boolean, value @ Value::Bool(_)) => value,
             (Type::Integer, value @ Value::Number(_)) if value.is_i64() => value,
             (Type::Float | Type::Time, value @ Value::Number(_)) => value,
-            (Type::Text, value @ (Value::Number(_) | Value::Bool(_))) if fit == Fit::Loose => value.to_string().into(),
-            (Type::Boolean | Type::Integer | Type::Float, Value::String(text)) if fit == Fit::Loose => {
-                self.value(of, text.parse().unwrap_or(Value::String(text)), at, Fit::Exact)?
-            }
             (of, value) => return Err(unlike(&value, wanted(of), at)),
         })
     }

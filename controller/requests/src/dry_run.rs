@@ -6,6 +6,7 @@ use drydock_state::{Command, Envelope, Outcome, State};
 
 use crate::Request;
 use crate::path::{Decision, decide};
+use crate::restrictions::Sender;
 
 /// A state that has no log, so that a check can try requests on it. Its time stands still.
 pub struct DryRun<'a> {
@@ -24,14 +25,15 @@ impl DryRun<'_> {
         state.applied_index().into()
     }
 
-    /// Carries out a write. The caller decides which of the returned records to [apply](Self::apply).
+    /// Carries out a stack's write. The caller may [apply](Self::apply) the returned records.
     ///
     /// # Errors
     /// AWS's exception.
     pub fn write(&mut self, request: Request) -> Result<(Outcome, Vec<Call>), AwsError> {
         let seed = Self::seed(self.state);
         let query = Query::at(self.state, self.scope, self.now);
-        let Decision { command, records } = decide(&Leader::new(query, &MockKeyring(seed), seed), request)?;
+        let Decision { command, records } =
+            decide(&Leader::new(query, &MockKeyring(seed), seed), request, Sender::Stack)?;
         Ok((self.apply(command)?, records))
     }
 

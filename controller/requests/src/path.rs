@@ -13,7 +13,7 @@ use crate::{Request, Response, answer, references, restrictions};
 pub struct Decision {
     /// The write itself.
     pub command: Command,
-    /// The records of the restrictions that it breaks or corrects, which follow if it succeeds.
+    /// The records of the advisories that it breaks or corrects, which follow if it succeeds.
     pub records: Vec<Call>,
 }
 
@@ -21,9 +21,9 @@ pub struct Decision {
 ///
 /// # Errors
 /// AWS's exception.
-pub fn decide(leader: &Leader<'_>, request: Request) -> Result<Decision, AwsError> {
+pub fn decide(leader: &Leader<'_>, request: Request, sender: restrictions::Sender) -> Result<Decision, AwsError> {
     check(&request, leader.scope)?;
-    let records = restrictions::judge(leader, &request)?;
+    let records = restrictions::judge(leader, &request, sender)?;
     Ok(Decision { command: command(leader, request)?, records })
 }
 

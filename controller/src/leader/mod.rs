@@ -27,7 +27,7 @@ use drydock_leader::opening::{Given, Opening, Quotas};
 use drydock_leader::reconciler::Reconciler;
 use drydock_leader::{Fate, Moment, Proposal, Sight};
 use drydock_model::managed::Engines;
-use drydock_state::command::{SCHEMA_CALLS, SCHEMA_KEPT_DATA};
+use drydock_state::command::SCHEMA_CALLS;
 use evidence::Observers;
 use functions::Functions;
 use futures_util::FutureExt as _;
@@ -155,6 +155,7 @@ impl Scope {
             managed_engines: settings.managed_engines.or((version.state.epoch() == 0).then_some(Engines::Auto)),
             like_aws: settings.like_aws,
             skip_unsupported: settings.skip_unsupported,
+            skips_delays: settings.skip_delays,
             instance_lost_after_ms: settings.instance_lost_after_ms,
             quotas: Quotas {
                 clusters: settings.clusters,
@@ -168,7 +169,7 @@ impl Scope {
         begin(core, &leader, Liveness);
         begin(core, &leader, Merging);
         begin(core, &leader, Checkpoints::new(leader.now()));
-        leader.spawn(with_this_release(Arc::clone(core), Arc::clone(&leader), given));
+        leader.spawn(watch_drains(Arc::clone(core), Arc::clone(&leader)));
         leader.spawn(follow_new_settings(Arc::clone(core), Arc::clone(&leader), given));
         leader.spawn(timers::run(Arc::clone(core), term));
         leader.spawn(lead_services(Arc::clone(core)));
@@ -200,26 +201,27 @@ async fn lead_services(core: Arc<Core>) {
     .await;
 }
 
-/// What has to wait for the end of an upgrade: the settings that the release before doesn't have, and what they turn on.
-async fn with_this_release(core: Arc<Core>, leader: Arc<Leader>, given: Given) {
-    if core.next_schema() < SCHEMA_CALLS {
-        // The sender lives as long as the core.
-        drop(core.view.subscribe().wait_for(|_| core.next_schema() >= SCHEMA_CALLS).await);
-        begin(&core, &leader, Opening::new(&core.view.now().state, given));
-    }
+/// The first release knows no drains.
+async fn watch_drains(core: Arc<Core>, leader: Arc<Leader>) {
+    // The sender lives as long as the core.
+    drop(core.view.subscribe().wait_for(|_| core.next_schema() >= SCHEMA_CALLS).await);
     drains::watch(core, leader.term).await;
 }
 
-/// Members of release 0.3.0 wouldn't keep these settings, so they wait for the end of the upgrade.
+/// The end of an upgrade brings the settings that older members wouldn't keep, and today's defaults for those that nobody has chosen.
 async fn follow_new_settings(core: Arc<Core>, leader: Arc<Leader>, given: Given) {
-    if [given.like_aws, given.skip_unsupported].contains(&Some(true)) && core.next_schema() < SCHEMA_KEPT_DATA {
-        tracing::warn!(
-            "settings.like_aws and settings.skip_unsupported have no effect until you run `drydock controller finish-upgrade`"
-        );
-        // The sender lives as long as the core.
-        drop(core.view.subscribe().wait_for(|_| core.next_schema() >= SCHEMA_KEPT_DATA).await);
-        begin(&core, &leader, Opening::new(&core.view.now().state, given));
+    if !core.can_go_back() {
+        return;
     }
+    // The sender lives as long as the core.
+    drop(core.view.subscribe().wait_for(|_| !core.can_go_back()).await);
+    let given = Given {
+        aws_endpoint_in_tasks: core.settings.aws_endpoint_in_tasks.or(Some(true)),
+        enforce_egress_rules: given.enforce_egress_rules.or(Some(true)),
+        managed_engines: given.managed_engines.or(Some(Engines::Auto)),
+        ..given
+    };
+    begin(&core, &leader, Opening::new(&core.view.now().state, given));
 }
 
 /// Runs a part as a task of the scope.

@@ -201,7 +201,7 @@ async fn decide(
         return owner.relay(core, request, caller).await;
     }
     drydock_requests::path::check(&request, &caller.scope)?;
-    *records = restrictions::judge(core, &caller.scope, &request)?;
+    *records = restrictions::judge(core, &caller.scope, &request, restrictions::Sender::of(actor))?;
     let hooks = core.services.of(&request);
     if let Some(command) = hooks.serve_timer(core, &mut request, caller).await? {
         return Ok(command);

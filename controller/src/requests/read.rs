@@ -34,7 +34,7 @@ impl Core {
     ) -> Result<Answer, ApiError> {
         let label = request.label();
         let serving = std::pin::pin!(async {
-            let records = restrictions::judge(self, &caller.scope, &request)?;
+            let records = restrictions::judge(self, &caller.scope, &request, restrictions::Sender::Client)?;
             let answer = self.serve_read(request, caller, freshness).await?;
             restrictions::record_in_background(self, &caller.scope, records);
             Ok::<_, ApiError>(answer)

@@ -82,7 +82,7 @@ impl Core {
     /// Carries out a write as the leader of a term. [`ApiError::Unavailable`]: surely not written.
     pub(crate) async fn write_here(&self, request: &Request, caller: &Caller, term: u64) -> Result<Answer, ApiError> {
         let hooks = self.services.of(request);
-        let records = match restrictions::judge(self, &caller.scope, request) {
+        let records = match restrictions::judge(self, &caller.scope, request, restrictions::Sender::Client) {
             Ok(records) => records,
             // A retry may conflict with its own earlier attempt.
             Err(error) => {

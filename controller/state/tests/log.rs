@@ -434,6 +434,7 @@ fn what_came_later_is_kept_where_it_says_something() {
             enforce_egress_rules: interfaces.is_some(),
             like_aws: interfaces.is_none(),
             skip_unsupported: interfaces.is_some(),
+            skips_delays: false,
             managed_engines: if interfaces.is_some() {
                 drydock_model::managed::Engines::Run
             } else {

@@ -69,7 +69,13 @@ impl Controller {
             let query = Query::at(&self.state, &self.scope, now_ms);
             let request =
                 if is_completed(&request) { request } else { entrance::admit(&ALL, &request)?.unwrap_or(request) };
-            let prepared = shell::decide(query, request, self.sealing_key(), seed)?;
+            let prepared = shell::decide(
+                query,
+                request,
+                self.sealing_key(),
+                seed,
+                drydock_requests::restrictions::Sender::Client,
+            )?;
             self.out.push(Out::Prepared(call, Box::new(prepared.command.clone())));
             return Ok(prepared);
         }

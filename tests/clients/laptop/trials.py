@@ -57,21 +57,21 @@ def one_trial():
     code, output = rehearse("unchecked", readonlyRootFilesystem=True)
     assert code == 0 and "Not checked" in output and "readonlyRootFilesystem of container app" in output, output
     code, output = rehearse("tried", "--trial", readonlyRootFilesystem=True)
-    assert code == 1 and "in the trial" in output and "against the cluster's data" in output, output
+    assert code == 4 and "in the trial" in output and "against the cluster's data" in output, output
     assert "trial" not in run(PROGRAM, "ps") + run(PROGRAM, "task-definition", "list")
 
 
 def mistakes():
     named = {
         "port": (2, "8080", [], {"portMappings": [{"containerPort": 9090}]}),
-        "percent": (1, "maximumPercent", ["--maximum-percent=120"], {}),
+        "percent": (4, "maximumPercent", ["--maximum-percent=120"], {}),
         "secret": (0, "ssm:GetParameters", [], {"secrets": [{"name": "TOKEN", "valueFrom": "unreadable"}]}),
         "role": (0, "sqs:ReceiveMessage", [], role("execution")),
-        "curl": (1, "curl", ["--trial"], check("curl -f http://localhost:8080/")),
-        "loopback": (1, "127.0.0.1", ["--trial"], {"command": ["sh", "/www/server", "127.0.0.1:8080"]}),
-        "path": (1, "gets 404 from /helth", ["--trial", "--set=HealthCheckPath=/helth"], {}),
+        "curl": (4, "curl", ["--trial"], check("curl -f http://localhost:8080/")),
+        "loopback": (4, "127.0.0.1", ["--trial"], {"command": ["sh", "/www/server", "127.0.0.1:8080"]}),
+        "path": (4, "gets 404 from /helth", ["--trial", "--set=HealthCheckPath=/helth"], {}),
         "name": (0, "apii.shop.internal", [], variable("PEER", "http://apii.shop.internal:8080")),
-        "read-only": (1, "ead-only", ["--trial"], {"readonlyRootFilesystem": True}),
+        "read-only": (4, "ead-only", ["--trial"], {"readonlyRootFilesystem": True}),
         "architecture": (0, "built for amd64", [], {"task": {"runtimePlatform": {"cpuArchitecture": "ARM64", "operatingSystemFamily": "LINUX"}}}),
     }
     results = rehearse_all({name: row[2:] for name, row in named.items()})

@@ -45,7 +45,7 @@ async fn tenant(cluster: &mut Cluster) -> Result<Web<'_>> {
     cluster.close().await?;
     cluster.run("trust configure --task-roles enforce")?;
     let admin = Web::of(cluster, &cluster.user("ann", "--role operator")?)?;
-    let trust = json!({ "Statement": { "Principal": "*", "Action": "sts:AssumeRole" } });
+    let trust = json!({ "Statement": { "Effect": "Allow", "Principal": "*", "Action": "sts:AssumeRole" } });
     iam(&admin, &format!("Action=CreateRole&AssumeRolePolicyDocument={trust}"))?;
     let policy = json!({ "Statement": [
         { "Effect": "Allow", "Action": ["scheduler:CreateSchedule", "states:*", "events:Put*", "sns:*"], "Resource": "*" },
@@ -54,7 +54,11 @@ async fn tenant(cluster: &mut Cluster) -> Result<Web<'_>> {
         { "Effect": "Deny", "Action": "sqs:*", "Resource": "*" },
     ] });
     iam(&admin, &format!("Action=PutRolePolicy&PolicyName=own&PolicyDocument={policy}"))?;
-    accepted(admin.json("secretsmanager", "secretsmanager.CreateSecret", r#"{"Name":"key","SecretString":"hidden"}"#));
+    accepted(admin.json(
+        "secretsmanager",
+        "secretsmanager.CreateSecret",
+        r#"{"Name":"key","SecretString":"hidden","ClientRequestToken":"00000000-0000-4000-8000-000000000000"}"#,
+    ));
     cluster.call_table("sqs:CreateQueue", json!({ "QueueName": "jobs" })).await?;
 
     let ecs = Ecs { apis: cluster.apis()? };

@@ -89,7 +89,7 @@ pub(crate) async fn expect(member: &Member, request: (&str, &[&str], &str), stat
 }
 
 async fn presigned_urls_and_unusual_headers_work(member: &Member) -> Result<()> {
-    let url = "/shop/p?AWSAccessKeyId=any&Signature=x&Expires=1";
+    let url = "/shop/p?AWSAccessKeyId=any&Signature=x&Expires=9999999999";
     let form = "Content-Type: multipart/form-data; boundary=a";
     for (first, headers, status, part) in [
         (
@@ -119,7 +119,7 @@ async fn presigned_urls_and_unusual_headers_work(member: &Member) -> Result<()> 
 }
 
 async fn other_pages_may_link_to_presigned_urls(member: &Member) -> Result<()> {
-    let url = "/shop/p?AWSAccessKeyId=any&Signature=x&Expires=1";
+    let url = "/shop/p?AWSAccessKeyId=any&Signature=x&Expires=9999999999";
     let link = ["Sec-Fetch-Site: cross-site", "Sec-Fetch-Dest: document"];
     for (first, headers, status, part) in [
         (&*format!("GET {url}"), &["Sec-Fetch-Site: same-site", "Sec-Fetch-Dest: image"][..], 200, "sandbox"),

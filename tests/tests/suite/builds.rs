@@ -124,7 +124,7 @@ async fn a_build_in_a_closed_cluster_has_only_the_permissions_of_its_role() -> R
         });
         ended.await.map(|(build, _)| build)
     };
-    let trust = json!({ "Statement": { "Principal": "*", "Action": "sts:AssumeRole" } });
+    let trust = json!({ "Statement": { "Effect": "Allow", "Principal": "*", "Action": "sts:AssumeRole" } });
     iam(&ann, &format!("Action=CreateRole&AssumeRolePolicyDocument={trust}"))?;
     body(ann.signed("s3", "/builds", &["-XPUT"])?)?;
     body(ann.json("ssm", "AmazonSSM.PutParameter", r#"{ "Name": "tag", "Value": "v7", "Type": "SecureString" }"#)?)?;

@@ -53,7 +53,8 @@ fn template() -> Value {
 async fn run_largest_tasks(runtime: &str) -> Result<()> {
     let _stage = Stage::share(runtime == "docker").await?;
     let folder = TempDir::with_prefix_in("fargate-", stage::scratch())?;
-    let (up, running) = Up::start(folder.path(), &["--runtime", runtime, "--controllers=1"]).await?;
+    let (up, running) =
+        Up::start(folder.path(), &["--runtime", runtime, "--controllers=1", "--like-aws=false"]).await?;
     let file = folder.path().join("template.json");
     std::fs::write(&file, template().to_string())?;
     up.drydock(&["stack", "deploy", "large", "-f", &file.to_string_lossy(), "--timeout", "120s"])?;

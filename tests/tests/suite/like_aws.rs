@@ -1,4 +1,4 @@
-//! `drydock up --like-aws` on real processes.
+//! AWS's failures under `drydock up`, on real processes.
 
 use std::net::TcpStream;
 use std::path::Path;
@@ -55,7 +55,7 @@ async fn mapping_reports(up: &Up, beginning: &str) -> Result<String> {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_mapping_says_that_it_may_not_read_its_stream_and_keeps_its_position() -> Result<()> {
     let folder = tempfile::tempdir()?;
-    let flags = ["--like-aws", "--runtime", "simulated", "--controllers", "1", "--instances", "1"];
+    let flags = ["--runtime", "simulated", "--controllers", "1", "--instances", "1"];
     let (up, running) = Up::start(folder.path(), &flags).await?;
     let template =
         drydock_tests::workspace::root().join("tests/tests/suite/like_aws_stream.yaml").display().to_string();
@@ -75,7 +75,7 @@ async fn a_mapping_says_that_it_may_not_read_its_stream_and_keeps_its_position()
 #[tokio::test(flavor = "multi_thread")]
 async fn mistakes_fail_for_as_long_as_the_stack_has_them() -> Result<()> {
     let folder = tempfile::tempdir()?;
-    let flags = ["--like-aws", "--runtime", "simulated", "--controllers", "1", "--instances", "1"];
+    let flags = ["--runtime", "simulated", "--controllers", "1", "--instances", "1"];
     let (up, running) = Up::start(folder.path(), &flags).await?;
     let template = folder.path().join("stack.yaml").display().to_string();
     std::fs::write(&template, include_str!("like_aws.yaml"))?;
@@ -117,22 +117,24 @@ async fn mistakes_fail_for_as_long_as_the_stack_has_them() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn without_the_option_a_request_that_aws_refuses_is_a_finding_until_it_is_corrected() -> Result<()> {
+async fn a_request_that_aws_refuses_fails_even_without_like_aws() -> Result<()> {
     let folder = tempfile::tempdir()?;
-    let (up, running) =
-        Up::start(folder.path(), &["--runtime", "simulated", "--controllers", "1", "--instances", "1"]).await?;
+    let options = ["--runtime", "simulated", "--controllers", "1", "--instances", "1", "--like-aws=false"];
+    let (up, running) = Up::start(folder.path(), &options).await?;
     let template = folder.path().join("zone.json").display().to_string();
-    for (name, is_reported) in [("shop.test", true), ("www.shop.test", false)] {
+    for (stack, name, is_refused) in [("apex", "shop.test", true), ("below", "www.shop.test", false)] {
         let record = json!({ "HostedZoneId": { "Ref": "Zone" }, "Name": name, "Type": "CNAME", "TTL": 60, "ResourceRecords": ["a.test"] });
         let resources = json!({
             "Zone": { "Type": "AWS::Route53::HostedZone", "Properties": { "Name": "shop.test" } },
             "Record": { "Type": "AWS::Route53::RecordSet", "Properties": record },
         });
         std::fs::write(&template, json!({ "Resources": resources }).to_string())?;
-        up.drydock(&["stack", "deploy", "shop", "-f", &template])?;
-        let failure = up.drydock(&["check"]).err().map(|error| format!("{error:#}"));
-        assert_eq!(failure.is_some(), is_reported, "{failure:?}");
-        assert!(failure.is_none_or(|printed| printed.contains("refused-on-aws") && printed.contains("at apex")));
+        let failure = up.drydock(&["stack", "deploy", stack, "-f", &template]).err().map(|error| format!("{error:#}"));
+        assert_eq!(
+            failure.as_ref().map(|printed| printed.contains("at apex")),
+            is_refused.then_some(true),
+            "{failure:?}"
+        );
     }
     running.terminate(WAIT).await.map(drop)
 }

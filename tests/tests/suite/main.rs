@@ -124,6 +124,7 @@ mod trust_machines;
 mod trust_masks;
 mod typing;
 mod unused_targets;
+mod upgrade_of_up;
 mod upgrades;
 mod uploads;
 mod volumes;

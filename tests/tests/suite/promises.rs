@@ -1,10 +1,10 @@
 //! Calls and data of earlier releases that must keep working, and the way back to those releases.
 
-use anyhow::{Context as _, Result, ensure};
+use anyhow::{Context as _, Result};
 use drydock_tests::aws_port::{call_in, done};
-use drydock_tests::cluster::{Cluster, Options, READY_MAX};
+use drydock_tests::cluster::{Cluster, Options};
 use drydock_tests::process::Run;
-use drydock_tests::{releases, wait};
+use drydock_tests::releases;
 use serde_json::json;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
@@ -29,27 +29,6 @@ async fn restart_with_this_release(cluster: &mut Cluster) -> Result<()> {
     cluster.controllers[0].program = drydock_tests::binary();
     cluster.controllers[0].start()?;
     cluster.ready().await
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn grpc_calls_without_required_members_work_and_are_reported() -> Result<()> {
-    let mut cluster = Cluster::start(single()).await?;
-    assert!(cluster.call_table("efs:CreateFileSystem", json!({})).await?["FileSystemId"].is_string());
-    let group = json!({ "DBParameterGroupName": "tuned", "DBParameterGroupFamily": "postgres17" });
-    cluster.call_table("rds:CreateDBParameterGroup", group).await?;
-    let rule = json!({ "Name": "hourly", "ScheduleExpression": "rate(1 hour)", "State": "OFF" });
-    cluster.call_table("events:PutRule", rule.clone()).await?;
-    says(&cluster, &["check"], &["refused-on-aws", "rds:CreateDBParameterGroup", "'description'"]).await?;
-
-    cluster.controllers[0].configure(&json!({ "settings": { "like_aws": true } }))?;
-    restart_with_this_release(&mut cluster).await?;
-    wait::holds("like_aws refuses the call", READY_MAX, async || {
-        let refusal = cluster.call_table("events:PutRule", rule.clone()).await.err().context("it has worked")?;
-        ensure!(refusal.to_string().contains("enum value set"), "{refusal}");
-        Ok(())
-    })
-    .await?;
-    cluster.finish().await
 }
 
 #[tokio::test(flavor = "multi_thread")]

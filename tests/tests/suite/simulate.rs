@@ -110,7 +110,7 @@ pub(crate) fn small(last: &str) -> String {
 }
 
 #[test]
-fn what_does_not_hold_ends_with_1() -> Result<()> {
+fn what_does_not_hold_ends_with_4() -> Result<()> {
     for (expected, told) in [
         ("running_never_below: { service: web, count: 3 }", "2 RUNNING at 0:00:00.000"),
         ("running_never_above: { service: web, count: 1 }", "2 RUNNING at 0:00:00.000"),
@@ -132,7 +132,7 @@ fn what_does_not_hold_ends_with_1() -> Result<()> {
         let (_folder, file) =
             written(&small(&format!("events:\n  - {{ at: 1m, lose: {{ zone: a }} }}\nexpect:\n  - {expected}")))?;
         let run = simulate(&file, &[])?;
-        ensure!(run.code == 1, "{expected}: {:?} {}{}", run.code, run.stdout, run.stderr);
+        ensure!(run.code == 4, "{expected}: {:?} {}{}", run.code, run.stdout, run.stderr);
         ensure!(run.stdout.contains("FAILED  expect[0]: ") && run.stdout.contains(told), "{expected}: {}", run.stdout);
         ensure!(run.stderr.contains("an expectation wasn't met"), "{}", run.stderr);
     }
@@ -316,7 +316,7 @@ fn of_blue_and_green_the_one_with_the_traffic_has_to_be_healthy() -> Result<()> 
     for (does, held) in [("healthy_after: 5s", true), ("healthy_after: 5s, unhealthy_after: 2m", false)] {
         let (_folder, file) = written(&second(does, settings, expected))?;
         let run = simulate(&file, &["-o", "json"])?;
-        ensure!(run.code == i32::from(!held), "{does}: {:?} {}", run.code, run.stderr);
+        ensure!(run.code == 4 * i32::from(!held), "{does}: {:?} {}", run.code, run.stderr);
         let told: Value = serde_json::from_str(&run.stdout)?;
         let samples = told["samples"].as_array().into_iter().flatten().map(|sample| &sample["services"]["web"]);
         let most = |of: &Value| {
@@ -340,7 +340,7 @@ fn users_see_what_fails_and_why() -> Result<()> {
     ] {
         let (_folder, file) = written(&second(does, "minimumHealthyPercent: 100", requests))?;
         let run = simulate(&file, &["-o", "json"])?;
-        ensure!(run.code == i32::from(why.is_some()), "{does}: {:?} {}", run.code, run.stderr);
+        ensure!(run.code == 4 * i32::from(why.is_some()), "{does}: {:?} {}", run.code, run.stderr);
         let told: Value = serde_json::from_str(&run.stdout)?;
         let seen = &told["requests"][0];
         ensure!(seen["sent"] == 120_000, "{does}: {seen}");
@@ -545,7 +545,7 @@ fn verdicts_are_about_more_than_the_lines_that_are_told() -> Result<()> {
     let file = folder.path().join("scenario.json");
     std::fs::write(&file, scenario.to_string())?;
     let run = simulate(&file, &[])?;
-    ensure!(run.code == 1, "{:?} {}", run.code, run.stderr);
+    ensure!(run.code == 4, "{:?} {}", run.code, run.stderr);
     let last = run.stdout.lines().rev().take(2).collect::<Vec<_>>().join("\n");
     ensure!(run.stdout.contains("FAILED  expect[0]") && run.stdout.contains("passed  expect[1]"), "{last}");
     ensure!(run.stdout.contains("more lines"), "all lines are told: {last}");

@@ -54,7 +54,7 @@ fn rehearse_on(address: &str) -> Result<()> {
     ensure!(!scenario.contains("`aws ") && !scenario.contains("zones of subnets"), "a part wasn't read:\n{scenario}");
     simulate("good.yaml", 0)?;
 
-    let verdict = simulate("--from-aws --cluster shop --deploy web=web:2 --write bad.json", 1)?;
+    let verdict = simulate("--from-aws --cluster shop --deploy web=web:2 --write bad.json", 4)?;
     expect_parts(&verdict, &["doesn't exist"])?;
     let causes = ["the secret arn:", "the parameter /web/keyx", "the log group /ecs/webx", "web:2 isn't in ECR"];
     expect_parts(&fs::read_to_string(folder.join("bad.json"))?, &causes)?;

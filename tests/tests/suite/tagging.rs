@@ -1,7 +1,7 @@
 //! The Resource Groups Tagging API on a real controller, which makes one call for each resource.
 
 use anyhow::{Context as _, Result};
-use drydock_tests::aws_port::{call_in, call_rest};
+use drydock_tests::aws_port::{call_in, send};
 use drydock_tests::stage::{self, Stage};
 use drydock_tests::wait;
 use serde_json::{Value, json};
@@ -33,11 +33,15 @@ async fn tag_and_untag(up: &Up, region: &str, arn: &str, reached: usize) -> Resu
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_bucket_of_another_region_and_a_stack_are_tagged() -> Result<()> {
+    const HEAD: &str = "PUT /files HTTP/1.1\r\nAuthorization: AWS4-HMAC-SHA256 \
+                        Credential=AKID/20261126/eu-north-1/s3/aws4_request, SignedHeaders=host, Signature=0\r\n";
+    const LOCATION: &str =
+        "<CreateBucketConfiguration><LocationConstraint>eu-north-1</LocationConstraint></CreateBucketConfiguration>";
     let _stage = Stage::share(false).await?;
     let folder = TempDir::with_prefix_in("tags-", stage::scratch())?;
     let (up, running) = Up::start(folder.path(), &["--runtime", "simulated"]).await?;
 
-    assert_eq!(call_rest(&up.aws, "eu-north-1/s3", "PUT /files", &Value::Null)?.status, 200);
+    assert_eq!(send(&up.aws, HEAD, LOCATION)?.status, 200);
     tag_and_untag(&up, "eu-north-1", "arn:aws:s3:::files", 1).await?;
 
     let file = folder.path().join("template.yaml").display().to_string();

@@ -72,8 +72,11 @@ async fn readers_see_no_credentials_and_operators_see_what_terraform_compares() 
         json!({ "TopicArn": topic["TopicArn"], "Protocol": "http", "Endpoint": url, "ReturnSubscriptionArn": true });
     let subscription = call(&operator, "sns", "Subscribe", &request).await?;
     let action_type = json!({ "category": "Source", "owner": "ThirdParty", "provider": "GitHub", "version": "1" });
-    let action = json!({ "name": "Get", "actionTypeId": action_type, "configuration": { "OAuthToken": SECRET } });
-    let pipeline = json!({ "name": "shop", "roleArn": ROLE, "stages": [{ "name": "Source", "actions": [action] }] });
+    let settings = json!({ "Owner": "shop", "Repo": "shop", "Branch": "main", "OAuthToken": SECRET });
+    let action = json!({ "name": "Get", "actionTypeId": action_type, "configuration": settings, "outputArtifacts": [{ "name": "Code" }] });
+    let approval = json!({ "name": "Approve", "actionTypeId": { "category": "Approval", "owner": "AWS", "provider": "Manual", "version": "1" } });
+    let stages = json!([{ "name": "Source", "actions": [action] }, { "name": "Review", "actions": [approval] }]);
+    let pipeline = json!({ "name": "shop", "roleArn": ROLE, "artifactStore": { "type": "S3", "location": "releases" }, "stages": stages });
     call(&operator, "codepipeline", "CreatePipeline", &json!({ "pipeline": pipeline })).await?;
     let source = json!({
         "type": "GITHUB", "location": format!("https://{SECRET}@git.example/shop"), "auth": { "type": "OAUTH", "resource": SECRET },
@@ -104,5 +107,10 @@ async fn readers_see_no_credentials_and_operators_see_what_terraform_compares() 
         assert_eq!(masked, shown.replace(SECRET, "****"), "{operation}");
         assert_eq!(shown.contains(SECRET), is_shown_to_operators, "{operation}");
     }
+    let message = json!({ "Subject": { "Data": "Welcome" }, "Body": { "Text": { "Data": "Hello" } } });
+    let mail =
+        json!({ "Source": "shop@shop.test", "Destination": { "ToAddresses": ["ann@shop.test"] }, "Message": message });
+    let refusal = call(&operator, "ses", "SendEmail", &mail).await.unwrap_err();
+    assert!(refusal.to_string().contains("a closed cluster takes none"), "{refusal}");
     cluster.finish().await
 }

@@ -199,6 +199,8 @@ fn open_data(release: &Release) -> Result<()> {
     // The machine's own boto3 may be older, and would drop the fields that its model lacks.
     let pinned = std::path::PathBuf::from(drydock_tests::provided("DRYDOCK_TEST_PYTHON")?).with_file_name("");
     let mut check = Command::new(release.script("check"));
+    // The data has roles that AWS would refuse.
+    check.env("UP_OPTIONS", "--like-aws=false");
     check.env("PATH", format!("{}:{}", pinned.display(), std::env::var("PATH")?));
     let opened = Run::of(check.arg(&release.name).arg(drydock_tests::binary()))?;
     ensure!(opened.code == 0, "{}{}", opened.stdout, opened.stderr);

@@ -42,7 +42,6 @@ use offline::Templates;
 pub use offline::{Version, check_stack_name, examine_change, examine_templates, note_matched_files};
 pub(crate) use offline::{now, stack_of};
 use summary::{Demand, Summary};
-use tonic::Code;
 
 use crate::stack::source::Wanted;
 
@@ -56,7 +55,7 @@ pub struct Arguments {
     #[command(subcommand)]
     verb: Option<Verb>,
     /// Checks a folder or files, without a cluster, Docker or credentials: Terraform, Terragrunt, CloudFormation, SAM, the CDK, Compose,
-    /// or task definitions and services. Exits with 4 if no service could be judged.
+    /// or task definitions and services. Exits with 4 if no service could be judged, or a part of an update wasn't checked.
     #[arg(value_name = "PATH", conflicts_with_all = ["files", "cdk", "service", "task"])]
     paths: Vec<PathBuf>,
     #[command(flatten)]
@@ -87,8 +86,7 @@ pub struct Arguments {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 enum FailOn {
-    /// A service's permissions or network are undecided, a declared service is absent, there is no service, or a part of an update
-    /// wasn't checked.
+    /// A service's permissions or network are undecided, a declared service is absent, or there is no service.
     Incomplete,
     /// AWS refuses a request, so the deployment fails.
     Refused,
@@ -221,11 +219,17 @@ impl Arguments {
     }
 
     fn demand(&self) -> Demand {
-        match self.paths() {
-            _ if self.fail_on.contains(&FailOn::Incomplete) => Demand::AllServices,
-            [] => Demand::Nothing,
-            _ => Demand::AnyService,
+        if self.fail_on.contains(&FailOn::Incomplete) {
+            Demand::AllServices
+        } else if self.is_of_files() {
+            Demand::AnyService
+        } else {
+            Demand::Nothing
         }
+    }
+
+    fn is_of_files(&self) -> bool {
+        self.templates.is_given() || !self.paths.is_empty()
     }
 
     fn consequences(&self) -> Vec<Consequence> {
@@ -283,30 +287,19 @@ fn examine_offline(
 /// # Errors
 /// Those of the calls, or something fails or would fail on AWS.
 pub async fn run(context: &Context, arguments: Arguments) -> Result<(), Failure> {
-    let result = match &arguments.verb {
+    match &arguments.verb {
         None => check(context, &arguments).await,
         Some(Verb::Path(path)) => path::in_cluster(path, context).await,
         Some(Verb::Explain(rule)) => explain::run(rule, &context.screen),
         Some(Verb::Dismiss { finding }) => dismiss(context, finding).await,
         Some(Verb::Restore { finding }) => restore(context, finding).await,
-    };
-    match result {
-        Err(Failure::Refused { code: Code::Unimplemented, .. }) => Err(too_old()),
-        result => result,
     }
 }
 
-/// The error for a cluster whose release has no checks.
-pub fn too_old() -> Failure {
-    Failure::Other(
-        "the controller is too old to have findings: upgrade it, or use `drydock check -f TEMPLATE`".to_owned(),
-    )
-}
-
-/// Check. `None` if the controller is too old to have findings.
-pub async fn ask(client: &Client, request: CheckRequest) -> Result<Option<CheckResponse>, Failure> {
+/// Check.
+pub async fn ask(client: &Client, request: CheckRequest) -> Result<CheckResponse, Failure> {
     let _reminder = Reminder::start("the findings");
-    client.for_slow_answer(CHECK_MAX).ask(Kind::Read, request).await.map(Some).or_else(Failure::unless_unimplemented)
+    client.for_slow_answer(CHECK_MAX).ask(Kind::Read, request).await
 }
 
 async fn check(context: &Context, arguments: &Arguments) -> Result<(), Failure> {
@@ -324,7 +317,7 @@ async fn check(context: &Context, arguments: &Arguments) -> Result<(), Failure> 
         configuration_only: false,
         dismissals: arguments.dismiss.clone(),
     };
-    let response = ask(&context.client, request).await?.ok_or_else(too_old)?;
+    let response = ask(&context.client, request).await?;
     report(arguments, response, None, &context.screen)
 }
 
@@ -348,8 +341,7 @@ pub fn report(
     }
     secrets::mask().hide_in_report(&mut response);
     let summary = Summary { response: &response, demand: arguments.demand() };
-    let is_of_files = arguments.templates.is_given() || !arguments.paths.is_empty();
-    let style = Style { format: arguments.format, is_of_files, fallback_file };
+    let style = Style { format: arguments.format, is_of_files: arguments.is_of_files(), fallback_file };
     let mut inputs = arguments.paths().iter().map(PathBuf::as_path).chain(fallback_file);
     if let Some(input) = inputs.find(|input| arguments.report.iter().any(|file| file.replaces(input))) {
         return Err(Failure::Usage(format!("--report would overwrite {}, which is being checked", input.display())));

@@ -30,9 +30,9 @@ pub(super) enum Outcome {
 /// What an incomplete check means for the exit code.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Demand {
-    /// Only findings fail the check.
+    /// Only findings fail the check of a running cluster.
     Nothing,
-    /// At least one service must have been judged in some respect.
+    /// At least one service must have been judged in some respect, and all of an update.
     AnyService,
     /// There must be a service, and every service's permissions and network must have been judged.
     AllServices,
@@ -99,7 +99,7 @@ impl<'a> Summary<'a> {
     pub(super) fn falls_short(self) -> bool {
         match self.demand {
             Demand::Nothing => false,
-            Demand::AnyService => self.has_judged_nothing(),
+            Demand::AnyService => self.has_judged_nothing() || self.response.findings.iter().any(is_undecided),
             Demand::AllServices => self.is_incomplete(),
         }
     }
@@ -153,9 +153,6 @@ impl<'a> Summary<'a> {
     }
 
     fn judged(self) -> String {
-        if self.response.coverage.is_none() {
-            return "The controller is too old to say which services it has judged.".to_owned();
-        }
         let entries: Vec<&ServiceCoverage> = self.services().iter().filter(|entry| !has_type(entry, STACK)).collect();
         let judged = entries.iter().filter(|entry| !entry.judged.is_empty()).count();
         let services = entries.iter().filter(|entry| has_type(entry, SERVICE)).count();

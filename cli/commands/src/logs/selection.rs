@@ -165,7 +165,7 @@ pub(super) async fn resolve(context: &Context, text: &str) -> Result<Vec<Target>
         let lookup = Box::pin(of_kind(context, kind, name)).await;
         // A user who may not list one kind can still name another.
         let lookup = if text == name && kind != "service" { lookup.or_else(Failure::unless_denied) } else { lookup };
-        let targets = lookup.or_else(Failure::unless_unimplemented)?;
+        let targets = lookup?;
         if !targets.is_empty() {
             return Ok(targets);
         }

@@ -68,9 +68,9 @@ async fn all_rows(context: &Context, arguments: &Arguments) -> Result<Vec<Row>, 
     Ok(rows)
 }
 
-/// A part of the list that an older controller may lack, or that the user may not be allowed to read.
+/// A part of the list that the user may not be allowed to read.
 fn optional<T: Default>(context: &Context, part: &str, result: Result<T, Failure>) -> T {
-    result.or_else(Failure::unless_unimplemented).unwrap_or_else(|failure| {
+    result.unwrap_or_else(|failure| {
         context.screen.note(&format!("note: {part} aren't shown: {failure}"));
         T::default()
     })

@@ -22,7 +22,7 @@ async fn ask(stack: &Wanted, gate: &Gate, allow_stale: bool) -> Result<Vec<Findi
     let Some(described) = super::find(&stack.context, &stack.name).await? else { return Ok(Vec::new()) };
     let id = described["StackId"].as_str().unwrap_or(&stack.name).to_owned();
     let request = CheckRequest { stack: id, allow_stale, dismissals: gate.dismiss.clone(), ..CheckRequest::default() };
-    let mut findings = check::ask(client, request).await?.ok_or_else(check::too_old)?.findings;
+    let mut findings = check::ask(client, request).await?.findings;
     // The command's own error says that.
     findings.retain(|finding| finding.name != "stack-failed");
     for resource in findings.iter_mut().flat_map(|finding| finding.resource.iter_mut().chain(&mut finding.affected)) {

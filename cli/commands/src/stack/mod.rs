@@ -285,5 +285,5 @@ async fn drift(context: &Context, stack: &str) -> Result<(), Failure> {
         }
         table
     })?;
-    Err(Failure::Partly(format!("the stack {stack} has drifted from its template")))
+    Err(Failure::Wait(format!("the stack {stack} has drifted from its template")))
 }

@@ -94,6 +94,8 @@ pub struct Wanted {
     matches: BTreeMap<String, Value>,
     /// The file and the line that each resource was converted from, by its logical id.
     pub places: BTreeMap<String, (PathBuf, u32)>,
+    /// The logical id of a task role that a conversion has invented.
+    pub invented_role: Option<String>,
     pub(super) images: Vec<Image>,
     /// For the commands that build and push the images.
     pub docker_variables: Vec<(&'static str, OsString)>,
@@ -201,6 +203,7 @@ impl Wanted {
             paths,
             matches: BTreeMap::new(),
             places: BTreeMap::new(),
+            invented_role: None,
             images: Vec::new(),
             docker_variables: Vec::new(),
             file_assets: Vec::new(),

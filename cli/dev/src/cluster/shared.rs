@@ -58,13 +58,12 @@ async fn start(request: &Request<'_>, registry: &Registry) -> Result<Client, Fai
     request.client(None).await?.ok_or_else(stopped_again)
 }
 
-/// A cluster that has kept running since an upgrade would send the stack's webhooks instead of holding them.
+/// A cluster that has kept running since the program was replaced lacks what is new.
 async fn stop_earlier_release(request: &Request<'_>) -> Result<(), Failure> {
     let deploys = !request.arguments.plan && !request.arguments.destroy;
-    // Releases before 0.5.0 don't report their schema.
     if deploys
         && let Some(client) = request.client(None).await?
-        && client.ask(Kind::Read, StatusRequest {}).await?.log_schema == 0
+        && client.ask(Kind::Read, StatusRequest {}).await?.log_schema < super::SCHEMA
     {
         request.screen.note("note: an earlier release runs the shared cluster, so it is restarted with its data");
         down::stop_cluster(None, false, request.screen).await?;
@@ -87,7 +86,7 @@ pub(super) async fn join(request: &Request<'_>, registry: &mut Registry) -> Resu
 }
 
 /// Whether a folder that the registry lacks belongs in the shared cluster. It does if it is deployed there already, or if the user has
-/// started that cluster and no project has it yet, as in `drydock up -d --like-aws && drydock dev`.
+/// started that cluster and no project has it yet, as in `drydock up -d && drydock dev`.
 pub(super) async fn takes_project(request: &Request<'_>, registry: &mut Registry) -> Result<bool, Failure> {
     let plan = request.plan;
     let is_taken = registry.sharers().any(|project| project.name == plan.name && project.folder.exists());

@@ -22,8 +22,6 @@ use super::session::Session;
 /// The least time between two looks. Each look has all agents inspect their containers.
 const LOOK_PAUSE: Duration = Duration::from_secs(10);
 const REGISTRY_SWITCH: &str = "`outside.registry_logins: false` in drydock.yaml turns this off.";
-const OLD_CLUSTER: &str = "an earlier release runs the cluster, so it neither holds deliveries to other machines nor withholds your \
-                           logins. Restart it with `drydock down` and `drydock dev`";
 
 /// What is remembered between two looks.
 #[derive(Default)]
@@ -45,12 +43,7 @@ pub(super) async fn enforce(session: &Session) -> Result<(), Failure> {
     // The hold begins when the cluster has the project.
     let project = session.record.update(|_| {}).await?.name;
     let request = PutOutsidePolicyRequest { project, policy: Some(policy.clone()) };
-    let response = session.context.client.ask(Kind::Idempotent, request).await;
-    match response.map(Some).or_else(Failure::unless_unimplemented)? {
-        Some(_) => {}
-        None if *policy == Default::default() => say_once(session, &format!("warning: {OLD_CLUSTER}.")),
-        None => return Err(Failure::Other(OLD_CLUSTER.to_owned())),
-    }
+    session.context.client.ask(Kind::Idempotent, request).await?;
     if session.docker.is_none() {
         return Ok(());
     }
@@ -84,7 +77,7 @@ pub(super) async fn review(session: &Session) {
 }
 
 async fn show(session: &Session, request: DescribeOutsideRequest) -> Result<(), Failure> {
-    let mut response = session.context.client.ask(Kind::Read, request).await.or_else(Failure::unless_unimplemented)?;
+    let mut response = session.context.client.ask(Kind::Read, request).await?;
     if response.withholds_registry_logins {
         // Agents remember earlier pulls, which would make the setting look ineffective.
         response.logins.clear();

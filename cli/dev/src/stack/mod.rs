@@ -201,7 +201,10 @@ async fn definition<'a>(stack: &'a Stack, site: &Site) -> Result<Definition<'a>,
             let file = site.state_folder.join("converted.yaml");
             files::write(&file, &stack.template)?;
             let mut stacks = cloudformation::read(&file, &stack.parameters, site)?;
-            stacks.iter_mut().for_each(|wanted| wanted.places.clone_from(&stack.places));
+            for wanted in &mut stacks {
+                wanted.places.clone_from(&stack.places);
+                wanted.invented_role.clone_from(&stack.invented_role);
+            }
             stacks
         }
     };

@@ -107,7 +107,7 @@ async fn retry<T>(
 }
 
 async fn findings(context: &Context) -> Result<Vec<Finding>, Failure> {
-    Ok(check::ask(&context.client, CheckRequest::default()).await?.ok_or_else(check::too_old)?.findings)
+    Ok(check::ask(&context.client, CheckRequest::default()).await?.findings)
 }
 
 fn describe(finding: &Finding) -> String {

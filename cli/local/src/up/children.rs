@@ -80,7 +80,7 @@ pub struct Children {
     pub public_addresses: Option<Cidr>,
     /// The controllers' settings for databases and caches.
     pub engines: EngineFlags,
-    /// Whether mistakes fail as they would on AWS.
+    /// Whether networks and permissions fail as they would on AWS.
     pub like_aws: bool,
     /// Whether resources of unsupported types become placeholders.
     pub skip_unsupported: bool,
@@ -200,6 +200,7 @@ impl Children {
                 "fast": self.layout.fast,
                 "end_drains_early": self.traffic.end_drains_early,
                 "like_aws": self.like_aws,
+                "skip_delays": true,
                 "skip_unsupported": self.skip_unsupported,
                 "managed_engines": self.engines.engines,
                 "managed_images": self.engines.images(),

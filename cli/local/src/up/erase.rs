@@ -9,7 +9,7 @@ use drydock_node_agent::functions::certificates::ROOT_FILE;
 
 use super::children::{EDGE, EFS, SECRETS_KEY};
 use super::layout::{FLEET, LAYOUT_FILE, LOCK_FILE};
-use super::{detached, machines};
+use super::{detached, machines, upgrade};
 
 /// Removes everything but the files that mark the folder as a cluster's, so that an interrupted removal can be repeated.
 pub(super) fn remove_data(folder: &Path) -> Result<(), Failure> {
@@ -70,11 +70,12 @@ fn is_data(folder: &Path, path: &Path) -> bool {
     match split_name(path) {
         Some((EFS, "")) => path.is_symlink() || path.read_dir().is_ok_and(|mut rest| rest.next().is_none()),
         Some(("https", "")) => path.join(ROOT_FILE).exists(),
+        Some((name, "" | "new")) if is_numbered(name, upgrade::COPY_PREFIX) => true,
         Some((name, suffix)) if is_process(name) => {
             let has_known_suffix = matches!(suffix, "" | "json" | "new") || is_numbered(suffix, "lost-");
             has_known_suffix && folder.join(format!("{name}.json")).exists()
         }
-        _ => path.ends_with(SECRETS_KEY) && !keeps_key(folder),
+        _ => path.ends_with(upgrade::SCHEMA_FILE) || (path.ends_with(SECRETS_KEY) && !keeps_key(folder)),
     }
 }
 

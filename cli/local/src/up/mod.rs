@@ -31,6 +31,7 @@ pub mod ready;
 pub mod replacing;
 pub mod stopping;
 pub mod supervise;
+mod upgrade;
 pub mod vpc;
 pub mod warnings;
 
@@ -77,9 +78,6 @@ use crate::aws_flags::{AwsFlags, public_name};
 const LOOK: Duration = Duration::from_millis(500);
 /// The polling interval while the cluster is idle.
 const IDLE_LOOK: Duration = Duration::from_secs(1);
-/// Finishing an upgrade can't be undone, so a flag doesn't do it in passing.
-const UPGRADE_FIRST: &str = "needs a finished upgrade, and this data folder is from an earlier release: start without the \
-    option and run `drydock controller finish-upgrade`, or give another --data-dir";
 
 /// Arguments of the command.
 #[derive(Debug, Args)]
@@ -163,9 +161,9 @@ pub struct Arguments {
     /// Refuses undeclared subnets, security groups and roles, as AWS would, until `drydock names put` changes the setting.
     #[arg(long)]
     strict: bool,
-    /// For this run, lets mistakes fail as they would on AWS instead of only reporting them, and gives new tasks and databases the
-    /// restrictions of Fargate and RDS.
-    #[arg(long)]
+    /// Whether networks and permissions fail as they would on AWS, and new tasks and databases get the restrictions of Fargate and RDS.
+    /// With `false`, this run only reports such mistakes.
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", default_value_t = true, action = clap::ArgAction::Set)]
     like_aws: bool,
     /// For this run, lets every CloudFormation stack have placeholders for the resources whose types Drydock doesn't support.
     #[arg(long)]
@@ -465,6 +463,7 @@ async fn work(
     let layout = children.layout().clone();
     children.wait_for_ports(console).await?;
     clean::await_agents(&clean::agents(children.folder())?, console).await;
+    upgrade::keep_copy(children.folder(), &layout, console)?;
     children.start_controllers()?;
     let client = Client::new(&layout.api_addresses().join(","), false)?;
     let mut status = children.or_dead(ready::leader(children)).await?;
@@ -472,13 +471,7 @@ async fn work(
     if replacing.look(children, &client, console, When::Start).await {
         status = children.or_dead(ready::leader(children)).await?;
     }
-    if (arguments.like_aws || arguments.skip_unsupported)
-        && status.can_go_back
-        && status.log_schema < drydock_kit::SCHEMA_KEPT_DATA
-    {
-        let option = if arguments.like_aws { "--like-aws" } else { "--skip-unsupported" };
-        return Err(Failure::Usage(format!("{option} {UPGRADE_FIRST}")));
-    }
+    upgrade::finish(&client, children.folder(), console).await?;
     ready::cluster(&client).await?;
     match described {
         Some(described) => drop(names::put(&client, described).await?),

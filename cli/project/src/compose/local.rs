@@ -59,7 +59,12 @@ pub(super) fn plan(project: &Project, folder: &Path) -> Result<Plan, Failure> {
         folder: folder.to_owned(),
         sources: Vec::new(),
         parts: vec![
-            Stack::Converted(Converted { template: conversion.template.yaml(), ..Converted::default() }).into(),
+            Stack::Converted(Converted {
+                template: conversion.template.yaml(),
+                invented_role: Some("TaskRole".to_owned()),
+                ..Converted::default()
+            })
+            .into(),
         ],
         account: Account::default(),
         images,
@@ -67,6 +72,7 @@ pub(super) fn plan(project: &Project, folder: &Path) -> Result<Plan, Failure> {
         ports,
         setup: Vec::new(),
         outside: Default::default(),
+        like_aws: None,
         notes: notes.lines(),
     })
 }

@@ -121,6 +121,7 @@ pub(crate) fn convert(source: &Source, folder: &Path, clusters: &mut Clusters) -
             template: format!("{template:#}\n"),
             parameters: BTreeMap::new(),
             places: LOGICAL_IDS.map(str::to_owned).into_iter().zip(places).chain(draft.places).collect(),
+            invented_role: None,
         },
         notes: draft.notes,
         region: setting("region").filter(|region| is_region_name(region)),

@@ -45,6 +45,7 @@ impl Reader<'_> {
             ecs: project.ecs,
         };
         self.add_stacks(&mut plan, only, project.stacks)?;
+        plan.like_aws = project.like_aws.map(|switch| switch != shape::Switch::False);
         plan.outside = self.outside(&project.outside)?;
         plan.outside.policy.local_users = self.users(project.users)?;
         if self.purpose == Purpose::Check {
@@ -115,6 +116,7 @@ impl Reader<'_> {
             ports: Vec::new(),
             setup: Vec::new(),
             outside: Outside::default(),
+            like_aws: None,
             notes: Vec::new(),
         }
     }

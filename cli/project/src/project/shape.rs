@@ -22,6 +22,7 @@ pub(super) struct Project {
     pub services: BTreeMap<String, Service>,
     pub setup: Vec<Setup>,
     pub outside: Outside,
+    pub like_aws: Option<Switch>,
     /// The claims of each user, by name.
     pub users: BTreeMap<String, BTreeMap<String, serde_json::Value>>,
 }

@@ -248,6 +248,14 @@ fn a_damaged_file_gives_a_valid_plan_or_an_error_with_its_place() {
 }
 
 #[test]
+fn a_project_can_carry_on_despite_the_failures_of_aws() {
+    let folder = Folder::with(&[("main.tf", "")]);
+    let read = |line: &str| folder.plan(&format!("terraform: .\n{line}")).map(|plan| plan.like_aws);
+    assert_eq!(["", "like_aws: false", "like_aws: true"].map(read), [Ok(None), Ok(Some(false)), Ok(Some(true))]);
+    assert!(read("like_aws: never").unwrap_err().contains("false"));
+}
+
+#[test]
 fn a_project_allows_only_hosts_and_switches_each_kind_of_login() {
     let folder = Folder::with(&[("main.tf", "")]);
     let read = |text: &str| folder.plan(&format!("terraform: .\noutside: {text}")).map(|plan| plan.outside);

@@ -38,7 +38,7 @@ pub(super) async fn check(
             translate(candidate, &response, assessment);
             return response;
         }
-        Err(failure) => super::reason(failure),
+        Err(failure) => super::reason(&failure),
     };
     assessment.unchecked.push(format!("the secrets, log groups, permissions and routes of {service} ({reason})"));
     CheckDeploymentResponse::default()

@@ -129,12 +129,6 @@ fn is_dismissed(kind: HazardKind, response: &CheckDeploymentResponse) -> bool {
 }
 
 /// Why a read has failed, as a clause.
-fn reason(failure: Failure) -> String {
-    match failure.unless_unimplemented() {
-        Ok(()) => "the controller's release can't check them".to_owned(),
-        Err(failure) if failure.is_denial() => {
-            "you lack the permission, or the controller's release is older".to_owned()
-        }
-        Err(failure) => failure.to_string(),
-    }
+fn reason(failure: &Failure) -> String {
+    if failure.is_denial() { "you lack the permission".to_owned() } else { failure.to_string() }
 }

@@ -72,7 +72,7 @@ pub(super) async fn observe(context: &Context, live: &Live, scenario: &mut Scena
             // The verdict says which traffic it assumes instead.
             Ok(None) => {}
             Err(failure) => {
-                scenario.unchecked.push(format!("the recent requests to {name} ({})", super::reason(failure)))
+                scenario.unchecked.push(format!("the recent requests to {name} ({})", super::reason(&failure)))
             }
         }
     }

@@ -109,7 +109,7 @@ pub(super) fn run(
     } else {
         screen.document(&advice)?
     }
-    if outcome == Outcome::Impossible { Err(Failure::Partly(format!("{service} can't be tuned"))) } else { Ok(()) }
+    if outcome == Outcome::Impossible { Err(Failure::Wait(format!("{service} can't be tuned"))) } else { Ok(()) }
 }
 
 fn saving(current: Prediction, proposed: Prediction) -> Span {

@@ -34,9 +34,9 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     text = "run the Drydock cluster from this container image instead of from the drydock program"
     parser.getgroup("drydock").addoption("--drydock-image", metavar="IMAGE", help=text)
     parser.addini("drydock_image", text)
-    text = "make mistakes fail on the Drydock cluster as they do on AWS (drydock up --like-aws)"
+    text = "make networks and permissions fail on the Drydock cluster as they do on AWS (the default)"
     parser.getgroup("drydock").addoption("--drydock-like-aws", action="store_true", help=text)
-    parser.addini("drydock_like_aws", text, type="bool", default=False)
+    parser.addini("drydock_like_aws", text, type="bool", default=True)
 
 
 @pytest.fixture(scope="session")
@@ -58,8 +58,8 @@ def drydock_cluster(
     room = [f"{option}={amount}" for option, amount in ROOM.items() if option not in given]
     options = ["--runtime", runtime, *room, *drydock_up_options]
     is_like_aws = pytestconfig.getoption("drydock_like_aws") or pytestconfig.getini("drydock_like_aws")
-    if is_like_aws and "--like-aws" not in given:
-        options.append("--like-aws")
+    if not is_like_aws and "--like-aws" not in given:
+        options.append("--like-aws=false")
     image = pytestconfig.getoption("drydock_image") or pytestconfig.getini("drydock_image")
     if not image and platform.system() != "Linux":
         pytest.fail(

@@ -1,10 +1,10 @@
 //! Calls the services of a deployment, by the same path as a controller.
 
 use drydock_cloudformation::{dry, placeholder, resolve};
-use drydock_kit::{AwsError, Call, Origin, Outcome, Query, refused};
+use drydock_kit::{AwsError, Origin, Outcome, Query, refused};
 use drydock_model::managed::Engines;
 use drydock_requests::entrance::{self, Audience};
-use drydock_requests::{DryRun, Request, answer, path, restrictions};
+use drydock_requests::{DryRun, Request, answer, path};
 use drydock_services::ALL;
 use drydock_state::row::{Names, Subnet};
 use drydock_state::{Command, Settings};
@@ -50,26 +50,11 @@ impl Deployment {
     }
 
     pub(super) fn carry_out(&mut self, request: Request) -> Result<Outcome, AwsError> {
-        let certain = self.certain_records(&request)?;
         let (outcome, records) = self.dry_run().write(request)?;
-        for record in
-            records.into_iter().filter(|record| certain.as_ref().is_none_or(|certain| certain.contains(record)))
-        {
+        for record in records {
             self.dry_run().apply(Command::Call(record))?;
         }
         Ok(outcome)
-    }
-
-    /// The records of the restrictions that a request breaks even without the fields that have placeholders. `None` if it has none.
-    fn certain_records(&self, request: &Request) -> Result<Option<Vec<Call>>, AwsError> {
-        let Value::Object(mut fields) = request.fields().map_err(defect)? else { return Ok(None) };
-        let count = fields.len();
-        fields.retain(|_, value| !placeholder::is_placeholder(&value.to_string()));
-        if fields.len() == count {
-            return Ok(None);
-        }
-        let (package, operation) = request.name();
-        restrictions::judge(&self.query(), &Request::by_name(&ALL, package, operation, &fields.into())?).map(Some)
     }
 }
 

@@ -57,21 +57,8 @@ pub fn first_lack<'a>(
     let action = permission.action_in_policies();
     let attempt = |action, resource| Attempt { action, resource, keys, is_continuation: permission.is_continuation };
     let is_enforced = denials::is_enforced(account.query.state, action);
-    let former = permission.former.as_ref().filter(|_| !account.query.state.settings().like_aws);
-    // A Deny that was written for a release keeps its effect too.
-    if let Some(former) = former {
-        for resource in former.resources.iter().map(String::as_str) {
-            let attempt = attempt(former.action.as_str(), resource);
-            if attempt.is_denied_explicitly(account, role) {
-                return Some((resource, attempt.lack(account, role)?));
-            }
-        }
-    }
-    let is_formerly_allowed = former.is_some_and(|former| {
-        former.resources.iter().all(|resource| attempt(&former.action, resource).lack(account, role).is_none())
-    });
-    let is_allowed_otherwise = is_formerly_allowed
-        || permission.alternatives.iter().any(|resource| attempt(action, resource).lack(account, role).is_none());
+    let is_allowed_otherwise =
+        permission.alternatives.iter().any(|resource| attempt(action, resource).lack(account, role).is_none());
     let mut reported = None;
     for resource in permission.resources.iter().map(String::as_str) {
         let attempt = attempt(action, resource);

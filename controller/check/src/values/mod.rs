@@ -108,10 +108,9 @@ pub(crate) fn of_resource(resource: &FindingResource, planned: &PlannedResource,
 pub(crate) fn remove_repetitions(findings: &mut Vec<Finding>) {
     let is_own = |finding: &Finding| RULES.iter().any(|rule| rule.name == finding.name);
     let place = |finding: &Finding| finding.resource.as_ref().map(|one| (one.stack.clone(), one.logical_id.clone()));
-    let refusals = findings.iter().filter(|finding| {
-        matches!(finding.name.as_str(), "invalid-resource" | "refused-on-aws")
-            && finding.verdict() == Verdict::WouldFailOnAws
-    });
+    let refusals = findings
+        .iter()
+        .filter(|finding| finding.name == "invalid-resource" && finding.verdict() == Verdict::WouldFailOnAws);
     let refused: BTreeSet<_> = refusals.filter_map(place).filter(|(_, logical_id)| !logical_id.is_empty()).collect();
     findings.retain(|finding| !is_own(finding) || place(finding).is_none_or(|place| !refused.contains(&place)));
 }

@@ -249,35 +249,6 @@ fn a_policy_can_name_one_zone_or_one_service_of_cloud_map() {
 }
 
 #[test]
-fn a_policy_for_the_resource_that_a_release_asked_for_keeps_working() {
-    let service = on_resource("Allow", &arn("ecs", "service/default/web"));
-    let task_sets = arn("ecs", "task-set/default/web/*");
-    let update = |world: &World, name: &str| {
-        outcome(world, "ecs:UpdateTaskSet", &json!({ "service": name, "taskSet": "ecs-svc/1" }))
-    };
-    let mut released = cluster("enforce", std::slice::from_ref(&service));
-    assert_eq!([update(&released, "web"), update(&released, "other")], ["allowed", "refused"]);
-    assert_eq!(update(&cluster("enforce", &[on_resource("Allow", &task_sets)]), "web"), "allowed");
-    assert_eq!(update(&cluster("enforce", &[service, on_resource("Deny", &task_sets)]), "web"), "refused");
-    let denied = [on_resource("Allow", "*"), on_resource("Deny", &arn("ecs", "service/default/web"))];
-    assert_eq!(update(&cluster("enforce", &denied), "web"), "refused");
-    released.apply(Command::PutSettings(Settings { like_aws: true, ..*released.state.settings() }));
-    assert_eq!(update(&released, "web"), "refused");
-}
-
-#[test]
-fn a_deny_on_the_action_that_a_release_asked_for_keeps_its_effect() {
-    for (action, expected) in
-        [("ecr:ListImageReferrers", "refused"), ("ecr:BatchGetImage", "refused"), ("ecr:PutImage", "allowed")]
-    {
-        let deny = json!({ "Effect": "Deny", "Action": action, "Resource": "*" });
-        let world = cluster("enforce", &[on_resource("Allow", "*"), deny]);
-        let request = json!({ "repositoryName": "web" });
-        assert_eq!(outcome(&world, "ecr:ListImageReferrers", &request), expected, "{action}");
-    }
-}
-
-#[test]
 fn a_deny_on_one_resource_does_not_stop_an_action_that_takes_none() {
     for (operation, denied, expected) in [
         ("s3:ListBuckets", "arn:aws:s3:::secret", "allowed"),

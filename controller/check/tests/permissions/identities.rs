@@ -157,7 +157,7 @@ fn a_task_gains_nothing_by_naming_a_user_as_its_role() {
 }
 
 #[test]
-fn only_like_aws_asks_for_the_permission_to_tag_a_capacity_provider_s_group() {
+fn a_capacity_provider_needs_the_permission_to_tag_its_group() {
     let group = arn("autoscaling", "autoScalingGroup:*:autoScalingGroupName/pool");
     for (like_aws, named) in [(true, "pool"), (true, group.as_str()), (false, "pool")] {
         let world = &mut cluster();
@@ -165,8 +165,8 @@ fn only_like_aws_asks_for_the_permission_to_tag_a_capacity_provider_s_group() {
         let request = json!({ "name": "pool", "autoScalingGroupProvider": { "autoScalingGroupArn": named } });
         let needed = Permission::dependent(&world.state, &world.scope, "ecs", "CreateCapacityProvider", &request);
         let needed: Vec<_> = needed.into_iter().map(|permission| (permission.action, permission.resources)).collect();
-        let expected = like_aws.then(|| ("autoscaling:CreateOrUpdateTags".to_owned(), vec![group.clone()]));
-        assert_eq!(needed, Vec::from_iter(expected));
+        let expected = ("autoscaling:CreateOrUpdateTags".to_owned(), vec![group.clone()]);
+        assert_eq!(needed, [expected]);
     }
 }
 

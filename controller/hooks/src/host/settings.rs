@@ -36,9 +36,12 @@ pub struct BootstrapSettings {
     /// The egress rules of security groups restrict tasks (true in a new cluster).
     #[serde(default)]
     pub enforce_egress_rules: Option<bool>,
-    /// Mistakes that are certain to fail on AWS fail here too (false).
+    /// Networks and permissions that are certain to fail on AWS fail here too (false).
     #[serde(default)]
     pub like_aws: Option<bool>,
+    /// Steps that are instant here stay so under `like_aws` (false).
+    #[serde(default)]
+    pub skip_delays: Option<bool>,
     /// In every stack, resources of types that Drydock doesn't support become placeholders (false).
     #[serde(default)]
     pub skip_unsupported: Option<bool>,

@@ -5,7 +5,7 @@ use drydock_check::{Account, Unreadable};
 use drydock_kit::Origin::{self, Aws, Gap};
 use drydock_kit::authorization::Permission;
 use drydock_kit::keyring::open_secret;
-use drydock_kit::{Restriction, refused};
+use drydock_kit::{Advisory, refused};
 use drydock_lambda::proto::lambda::{
     CreateFunctionRequest, FunctionConfiguration, GetFunctionResponse, ListFunctionsResponse,
     ListVersionsByFunctionResponse, PublishLayerVersionRequest, UpdateFunctionCodeRequest,
@@ -48,7 +48,7 @@ fn with_code(request: &mut Request) -> Option<&mut (dyn WithCode + Send)> {
 }
 
 /// The rule that a missing zip breaks, with the operation and its resource. An update that lacks its zip fails, or changes nothing.
-fn rule_for_code(request: &Request) -> Option<(&'static Restriction, &'static str, String)> {
+fn rule_for_code(request: &Request) -> Option<(&'static Advisory, &'static str, String)> {
     if let Some(layer) = request.message::<PublishLayerVersionRequest>() {
         return Some((&MISSING_LAYER, "lambda:PublishLayerVersion", layer.layer_name().to_owned()));
     }
@@ -116,7 +116,7 @@ pub(super) async fn store_code(
             match read_object(host, &object, zip::UNPACKED_BYTES_MAX, refuse).await {
                 Err(ApiError::Aws(AwsError { message, .. })) if may_lack => {
                     if let Some((rule, operation, resource)) = &rule {
-                        host.tolerate(&caller.scope, rule, operation, resource, invalid(Aws, message.as_str()))?;
+                        host.advise(&caller.scope, rule, operation, resource, invalid(Aws, message.as_str()));
                     }
                     request.set_code(LambdaCode { problem: message, ..LambdaCode::default() });
                     return Ok(None);

@@ -1,6 +1,6 @@
-//! Notices clients that use a function before AWS would have finished creating or updating it.
+//! Refuses clients that use a function before AWS would have finished creating or updating it.
 //!
-//! Under the setting `like_aws`, the state says so. Otherwise a function is ready at once, and a client that waits correctly is as quick as
+//! In a cluster with AWS's delays, the state says so. Otherwise a function is ready at once, and a client that waits correctly is as quick as
 //! one that doesn't. Only the read in between tells them apart, so each controller remembers its clients' changes until they are read.
 
 use std::collections::BTreeMap;
@@ -8,7 +8,6 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use drydock_kit::{AwsError, Query, Scope};
-use drydock_lambda::restrictions::TOO_EARLY;
 use drydock_lambda::transitions;
 use tokio::time::Instant;
 
@@ -47,7 +46,7 @@ impl UnreadChanges {
         }
     }
 
-    /// Refuses or reports a write that comes too early.
+    /// Refuses a write that comes too early.
     pub(super) fn check(
         &self,
         host: &dyn Host,
@@ -57,13 +56,10 @@ impl UnreadChanges {
     ) -> Result<(), AwsError> {
         let Some(arn) = transitions::function_arn(scope, function) else { return Ok(()) };
         let version = host.view().now();
-        if version.state.settings().like_aws {
+        if drydock_kit::fidelity::has_aws_delays(&version.state) {
             return transitions::check(&Query::at(&version.state, scope, host.clock().now_ms()), operation, &arn);
         }
         let change = self.recent().get(&arn).copied();
-        match change.and_then(|change| transitions::refusal(operation, &arn, change.is_creation)) {
-            Some(error) => host.tolerate(scope, &TOO_EARLY, &format!("lambda:{operation}"), &arn, error),
-            None => Ok(()),
-        }
+        change.and_then(|change| transitions::refusal(operation, &arn, change.is_creation)).map_or(Ok(()), Err)
     }
 }

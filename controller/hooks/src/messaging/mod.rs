@@ -20,13 +20,12 @@ use drydock_state::command::SCHEMA_STRICTER;
 use http::Uri;
 pub(crate) use links::FormerLinks;
 use polls::Polls;
-use serde_json::{Value, json};
+use serde_json::Value;
 use tokio::sync::Semaphore;
 
 use crate::host::answers::Answer;
 use crate::host::caller::Caller;
 use crate::host::errors::ApiError;
-use crate::host::table_response;
 use crate::limits::{MESSAGE_SLOT_BYTES, MESSAGE_SLOT_WAIT_MAX, MESSAGE_SLOTS};
 use crate::{Client, Hooks, Host, Link, LinkResponse};
 
@@ -130,10 +129,6 @@ impl Messaging {
         match (&*write.service, &*write.operation) {
             ("sqs", "ReceiveMessage") => {
                 Box::pin(self.receive(host, &request, &fields(&write.request)?, caller, hangup)).await
-            }
-            ("sqs", "PurgeQueue") if !is_upgraded && host.read_strong().await?.state.schema() < SCHEMA_STRICTER => {
-                Box::pin(host.call(caller, "sqs", "GetQueueUrl", fields(&write.request)?.into())).await?;
-                Ok(host.answer(table_response(&request, &json!({}))?))
             }
             ("sqs", "CreateQueue") | ("sns", "Subscribe") if is_upgraded => {
                 let mut given = fields(&write.request)?;

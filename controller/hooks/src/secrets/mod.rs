@@ -1,6 +1,6 @@
 //! Secrets Manager. Values are sealed on their way into the log.
 
-use drydock_builtin::secret_rules::{self, Breach};
+use drydock_builtin::secret_rules;
 use drydock_kit::authorization::Permission;
 use drydock_kit::keyring::open_secret;
 use drydock_model::arn::Scope;
@@ -25,14 +25,7 @@ pub(super) struct Secrets;
 
 fn judge(host: &dyn Host, scope: &Scope, request: &Request) -> Result<(), AwsError> {
     let fields = request.fields().map_err(|error| AwsError::client(Origin::Machine, error.to_string()))?;
-    let (package, operation) = request.name();
-    let version = host.view().now();
-    match secret_rules::judge(&Query::new(&version.state, scope), operation, &fields) {
-        Some(Breach { restriction, secret, error }) => {
-            host.tolerate(scope, restriction, &format!("{package}:{operation}"), secret, error)
-        }
-        None => Ok(()),
-    }
+    secret_rules::judge(&Query::new(&host.view().now().state, scope), request.operation(), &fields)
 }
 
 #[tonic::async_trait]

@@ -7,8 +7,8 @@ use drydock_kit::proto::recorded::WriteResourceRequest;
 use drydock_requests::Request;
 use drydock_storage::buckets::validate_destinations;
 pub use drydock_storage::buckets::{
-    ANONYMOUS, CorsRule, PRESIGNED_URL, Requester, TRANSFER, complete, invalid_argument, invalid_part, is_name,
-    is_private, is_public_object, is_public_request, malformed, misfit, precondition_failed, read_grants, region_of,
+    CorsRule, Requester, complete, invalid_argument, invalid_part, is_name, is_private, is_public_object,
+    is_public_request, malformed, misfit, precondition_failed, read_grants, region_of,
 };
 use http::{HeaderMap, HeaderValue};
 use serde_json::Value;

@@ -26,10 +26,8 @@ impl Hooks for Sts {
     ) -> Result<Option<Response>, ApiError> {
         let Request::Sts(request) = request else { return Ok(None) };
         let response = identity::read(&host.view().now().state, caller, request, host.clock().wall_ms())?;
-        if let sts::Request::AssumeRole(request) = &*request
-            && let Err(error) = tags::check(caller, request)
-        {
-            host.tolerate(&caller.scope, &drydock_iam::SESSION_TAGS, "sts:AssumeRole", request.role_arn(), error)?;
+        if let sts::Request::AssumeRole(request) = &*request {
+            tags::check(caller, request)?;
         }
         Ok(Some(Response::Sts(response)))
     }

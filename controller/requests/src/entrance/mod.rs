@@ -12,8 +12,7 @@ use drydock_kit::Origin::{Aws, Gap};
 use drydock_kit::functions::Invocation;
 pub use drydock_kit::table::Audience;
 use drydock_kit::table::{Members, Operation};
-use drydock_kit::{Actor, AwsError, Bounds, ExceptionName, Registry, SCHEMA_STRICTER, refused};
-use drydock_state::services::Services as _;
+use drydock_kit::{Actor, AwsError, Bounds, ExceptionName, Registry, refused};
 pub use rejection::Rejection;
 use serde_json::Value;
 
@@ -27,8 +26,6 @@ struct Entrance<'a> {
     is_of_aws: bool,
     invalid: ExceptionName,
     bounds: &'static [Bounds],
-    /// See [`admit_loosely`].
-    is_loose: bool,
 }
 
 /// Reads a request from AWS's JSON. Fields that the operation doesn't have are dropped, as on AWS.
@@ -78,33 +75,11 @@ pub fn read(
 /// # Errors
 /// See [`read`].
 pub fn admit(registry: &Registry, request: &Request) -> Result<Option<Request>, AwsError> {
-    admit_at(&Entrance::to(registry, request.name().0), request)
-}
-
-/// A second chance for a request that [`admit`] has refused. Release 0.3.0 didn't hold gRPC clients to AWS's model, so its operations
-/// still take requests that lack required members, or have values outside the model's enums and bounds.
-#[must_use]
-pub fn admit_loosely(registry: &Registry, request: &Request) -> Option<Request> {
     let (package, operation) = request.name();
-    let was_unchecked = match request.of_table() {
-        Some(_) => registry.table(package)?.operation(operation)?.in_schema(SCHEMA_STRICTER).is_some(),
-        None => !request.is_write() || registry.since(request.method()) <= SCHEMA_STRICTER,
-    };
-    if !was_unchecked {
-        return None;
-    }
-    let entrance = Entrance { is_loose: true, bounds: &[], ..Entrance::to(registry, package) };
-    let replacement = admit_at(&entrance, request).ok()?;
-    Some(replacement.unwrap_or_else(|| request.clone()))
-}
-
-fn admit_at(entrance: &Entrance<'_>, request: &Request) -> Result<Option<Request>, AwsError> {
-    let (package, operation) = request.name();
+    let entrance = Entrance::to(registry, package);
     if let Some([.., json]) = request.of_table() {
         let declaration = entrance.registry.table(package).and_then(|table| table.operation(operation));
-        // Release 0.2.0 took PurgeQueue as a read, because its queues were always empty.
-        let has_right_rpc =
-            |known: &&Operation| known.does.is_write() == request.is_write() || operation == "PurgeQueue";
+        let has_right_rpc = |known: &&Operation| known.does.is_write() == request.is_write();
         let declaration = declaration.filter(has_right_rpc).ok_or_else(|| entrance.unknown(operation))?;
         return Ok(Some(entrance.read_for_table(Audience::Grpc, declaration, json.as_bytes())?));
     }
@@ -144,14 +119,7 @@ impl<'a> Entrance<'a> {
     fn to(registry: &'a Registry, package: &'a str) -> Self {
         let api = apis(registry).find(|api| api.package == package);
         let invalid = api.map_or(ExceptionName::Validation, |api| api.invalid);
-        Self {
-            registry,
-            package,
-            is_of_aws: api.is_some(),
-            invalid,
-            bounds: api.map_or(&[], |api| api.bounds),
-            is_loose: false,
-        }
+        Self { registry, package, is_of_aws: api.is_some(), invalid, bounds: api.map_or(&[], |api| api.bounds) }
     }
 
     fn unknown(&self, operation: &str) -> AwsError {
@@ -171,12 +139,7 @@ impl<'a> Entrance<'a> {
         let mut fields = match operation.audience {
             Audience::Aws => {
                 let model = self.registry.model(self.package).ok_or_else(unknown)?;
-                let held = if self.is_loose {
-                    model.held_loosely(operation.name, document)
-                } else {
-                    model.held(operation.name, document)
-                };
-                held.map_err(|misfit| Rejection::misfit(misfit, self.invalid))?
+                model.held(operation.name, document).map_err(|misfit| Rejection::misfit(misfit, self.invalid))?
             }
             Audience::Grpc => Members::new().into(),
             Audience::Controllers => parse(document)?.into(),

@@ -183,7 +183,7 @@ pub fn adapt_tasks(state: &State, assignments: &mut [AssignedTask]) {
         for target in &mut assignment.targets {
             target.deregistration_delay_s = 0;
             target.is_awaited = true;
-            if let Some(check) = target.check.as_mut().filter(|_| !state.settings().like_aws) {
+            if let Some(check) = &mut target.check {
                 check.timeout_s = check.timeout_s.max(CHECK_TIMEOUT_MIN_S);
             }
         }

@@ -1,14 +1,12 @@
-//! What ECS accepts, refuses or doubts, depending on `like_aws`. The recorded cases cover only the refusals that AWS's checks assert.
+//! What ECS accepts, refuses or doubts. The recorded cases cover only the refusals that AWS's checks assert.
 
 use drydock_kit::Query;
-use drydock_kit::restrictions::standing;
-use drydock_state::{Command, Settings};
-use drydock_world::{World, ask, done, refused, text};
+use drydock_kit::advisories::standing;
+use drydock_world::{World, done, refused, text};
 use serde_json::{Value, json};
 
-fn world(like_aws: bool) -> World {
+fn world() -> World {
     let mut world = crate::world();
-    world.apply(Command::PutSettings(Settings { like_aws, ..Settings::default() }));
     done(&mut world, "ecs:CreateCluster", json!({}));
     for family in ["web", "old"] {
         done(&mut world, "ecs:RegisterTaskDefinition", definition(family));
@@ -37,35 +35,28 @@ fn recorded(world: &World) -> Vec<String> {
 }
 
 #[test]
-fn a_request_that_only_aws_refuses_leaves_a_record_or_fails_like_aws() {
-    for (operation, request, restriction) in [
-        ("ecs:CreateService", external("more", json!({})), "ecs-external-count"),
-        ("ecs:DeregisterTaskDefinition", json!({ "taskDefinition": "old:1" }), "ecs-deleted-definition"),
-        ("ecs:RegisterContainerInstance", json!({}), "ecs-identity-document"),
-    ] {
-        let lenient = &mut world(false);
-        done(lenient, operation, request.clone());
-        assert_eq!(recorded(lenient), [restriction]);
-        assert!(ask(&mut world(true), operation, &request).is_err(), "{restriction}");
-    }
+fn a_request_that_aws_refuses_fails_but_an_instance_needs_no_identity_document() {
+    let world = &mut world();
+    refused(world, "ecs:CreateService", external("more", json!({})), "InvalidParameterException");
+    refused(world, "ecs:DeregisterTaskDefinition", json!({ "taskDefinition": "old:1" }), "ClientException");
+    done(world, "ecs:RegisterContainerInstance", json!({}));
+    assert_eq!(recorded(world), ["ecs-identity-document"]);
 }
 
 #[test]
-fn deleting_an_attribute_with_its_value_fails_only_like_aws() {
-    for like_aws in [false, true] {
-        let world = &mut world(like_aws);
-        let instance = done(world, "ecs:RegisterContainerInstance", json!({ "instanceIdentityDocument": "{}" }));
-        let target = text(&instance, "/containerInstance/containerInstanceArn");
-        let mut request = json!({ "attributes": [{ "name": "stack", "value": "red", "targetId": target }] });
-        done(world, "ecs:PutAttributes", request.clone());
-        assert_eq!(ask(world, "ecs:DeleteAttributes", &request).is_err(), like_aws);
-        request["attributes"][0]["value"] = Value::Null;
-        done(world, "ecs:DeleteAttributes", request);
-    }
+fn deleting_an_attribute_with_its_value_fails() {
+    let world = &mut world();
+    let instance = done(world, "ecs:RegisterContainerInstance", json!({ "instanceIdentityDocument": "{}" }));
+    let target = text(&instance, "/containerInstance/containerInstanceArn");
+    let mut request = json!({ "attributes": [{ "name": "stack", "value": "red", "targetId": target }] });
+    done(world, "ecs:PutAttributes", request.clone());
+    refused(world, "ecs:DeleteAttributes", request.clone(), "InvalidParameterException");
+    request["attributes"][0]["value"] = Value::Null;
+    done(world, "ecs:DeleteAttributes", request);
 }
 
 #[test]
-fn a_doubted_request_succeeds_even_like_aws_and_leaves_a_record() {
+fn a_doubted_request_succeeds_and_leaves_a_record() {
     let mut anywhere = definition("anywhere");
     anywhere["requiresCompatibilities"] = json!(["EXTERNAL"]);
     let rebalanced = json!({ "desiredCount": 0, "availabilityZoneRebalancing": "ENABLED" });
@@ -82,7 +73,7 @@ fn a_doubted_request_succeeds_even_like_aws_and_leaves_a_record() {
         ("ecs:RegisterTaskDefinition", anywhere, "ecs-doubted-definition"),
         ("ecs:UpdateTaskProtection", unprotected, "ecs-doubted-protection"),
     ] {
-        let world = &mut world(true);
+        let world = &mut world();
         done(world, operation, request);
         assert_eq!(recorded(world), [restriction], "{operation}");
     }
@@ -94,7 +85,7 @@ fn a_deployment_tool_may_repeat_empty_settings_for_a_service_with_task_sets() {
         "service": "sets", "enableExecuteCommand": true, "serviceConnectConfiguration": { "enabled": false },
         "volumeConfigurations": [], "vpcLatticeConfigurations": [],
     });
-    let world = &mut world(true);
+    let world = &mut world();
     assert_eq!(done(world, "ecs:UpdateService", update)["service"]["enableExecuteCommand"], true);
     assert_eq!(recorded(world), [""; 0]);
 }
@@ -102,12 +93,12 @@ fn a_deployment_tool_may_repeat_empty_settings_for_a_service_with_task_sets() {
 #[test]
 fn a_missing_cluster_is_reported_before_a_restriction() {
     let request = external("more", json!({ "cluster": "missing" }));
-    refused(&mut world(true), "ecs:CreateService", request, "ClusterNotFoundException");
+    refused(&mut world(), "ecs:CreateService", request, "ClusterNotFoundException");
 }
 
 #[test]
 fn an_emptied_strategy_becomes_the_cluster_s_default() {
-    let world = &mut world(false);
+    let world = &mut world();
     let strategy = |provider: &str| json!([{ "capacityProvider": provider, "weight": 1, "base": 0 }]);
     for name in ["one", "two"] {
         done(
@@ -126,7 +117,7 @@ fn an_emptied_strategy_becomes_the_cluster_s_default() {
 
 #[test]
 fn a_deleted_provider_is_described_until_its_retention_ends_and_its_name_is_free() {
-    let world = &mut world(false);
+    let world = &mut world();
     let provider = json!({ "name": "pool", "autoScalingGroupProvider": { "autoScalingGroupArn": "pool" } });
     let status = |world: &mut World| {
         let described = done(world, "ecs:DescribeCapacityProviders", json!({ "capacityProviders": ["pool"] }));

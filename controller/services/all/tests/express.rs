@@ -396,5 +396,5 @@ fn an_undocumented_bound_of_the_scaling_target_is_only_a_hint() {
 /// The restrictions that requests have broken.
 pub(crate) fn hints(world: &World) -> Vec<String> {
     let query = drydock_kit::Query::at(&world.state, &world.scope, world.now);
-    drydock_kit::restrictions::standing(&query).into_iter().map(|record| record.restriction).collect()
+    drydock_kit::advisories::standing(&query).into_iter().map(|record| record.restriction).collect()
 }

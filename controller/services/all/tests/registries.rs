@@ -7,7 +7,8 @@ use serde_json::{Value, json};
 
 /// A service of Cloud Map with records of this type: its ARN.
 fn registry(world: &mut World, name: &str, record: &str) -> Value {
-    let operation = ask(world, "servicediscovery:CreateHttpNamespace", &json!({ "Name": name })).unwrap();
+    let operation =
+        ask(world, "servicediscovery:CreatePrivateDnsNamespace", &json!({ "Name": name, "Vpc": "vpc-1" })).unwrap();
     let operation = ask(world, "servicediscovery:GetOperation", &operation).unwrap();
     let service = json!({
         "Name": name, "NamespaceId": operation["Operation"]["Targets"]["NAMESPACE"],

@@ -1,31 +1,26 @@
-//! The records of requests that only AWS refuses.
+//! The rules that the leader applies to requests, and the records of the requests that AWS may refuse.
 
 use std::collections::BTreeSet;
 
 use drydock_discovery::SERVICE as DISCOVERY;
 use drydock_kit::Origin::Aws;
-use drydock_kit::restrictions::{RECORDS_MAX, ToleratedRequest, standing};
-use drydock_kit::{AwsError, Concern, PROBLEM_SHOWN_MS, Query, Restriction, SCHEMA_STRICTER, Service};
+use drydock_kit::advisories::{RECORDS_MAX, standing};
+use drydock_kit::{Advisory, AwsError, PROBLEM_SHOWN_MS, Query, SCHEMA_STRICTER, Service};
 use drydock_services::ALL;
-use drydock_state::{Command, Settings};
-use drydock_world::{Request, World, done, refused, text};
+use drydock_world::{Request, World, done, refused};
 use serde_json::{Value, json};
 
-static NO_LISTS: Restriction = Restriction {
+static NO_LISTS: Advisory = Advisory {
     name: "no-lists",
     operations: &["route53:ListHostedZones"],
     resource: |_, request| request["Marker"].as_str().map(str::to_owned),
     judge: |_, _| Err(AwsError::client(Aws, "No lists.")),
-    ..Restriction::OF_SHELL
+    ..Advisory::INFERRED
 };
-static STRICT: Service = Service { restrictions: &[&NO_LISTS], ..Service::new(&[], &[], |_| SCHEMA_STRICTER) };
+static STRICT: Service = Service { advisories: &[&NO_LISTS], ..Service::new(&[], &[], |_| SCHEMA_STRICTER) };
 
 fn reported(world: &World) -> Vec<String> {
     standing(&Query::at(&world.state, &world.scope, world.now)).into_iter().map(|record| record.resource).collect()
-}
-
-fn stored(world: &World) -> usize {
-    world.state.count_documents::<ToleratedRequest>(&world.scope, "")
 }
 
 fn zone(vpc: &str) -> Value {
@@ -33,70 +28,56 @@ fn zone(vpc: &str) -> Value {
 }
 
 #[test]
-fn every_restriction_has_its_own_name_and_operations_that_exist() {
+fn every_advisory_has_its_own_name_and_every_rule_has_operations_that_exist() {
     let mut names = BTreeSet::new();
-    for restriction in ALL.restrictions() {
-        assert!(!restriction.name.is_empty() && names.insert(restriction.name), "{}", restriction.name);
-        assert!(restriction.resource_type.starts_with("AWS::"), "{}", restriction.name);
-        for operation in restriction.operations {
-            let (package, name) = operation.split_once(':').unwrap();
-            assert!(Request::by_name(&ALL, package, name, &json!({})).is_ok(), "{operation}");
-        }
+    for advisory in ALL.advisories() {
+        assert!(!advisory.name.is_empty() && names.insert(advisory.name), "{}", advisory.name);
+        assert!(advisory.resource_type.starts_with("AWS::"), "{}", advisory.name);
+    }
+    let advised = ALL.advisories().flat_map(|advisory| advisory.operations);
+    for operation in ALL.restrictions().flat_map(|restriction| restriction.operations).chain(advised) {
+        let (package, name) = operation.split_once(':').unwrap();
+        assert!(Request::by_name(&ALL, package, name, &json!({})).is_ok(), "{operation}");
     }
 }
 
-/// `UPDATE_EXPECT=1` rewrites the tables.
 #[test]
-fn the_manual_describes_every_restriction() {
-    const HEADS: [&str; 2] = ["| service | request |\n|---|---|\n", "| service | doubtful request |\n|---|---|\n"];
-    let mut described = Vec::new();
-    let mut tables = [BTreeSet::new(), BTreeSet::new()];
-    for paragraph in include_str!("restrictions.txt").split("\n\n").skip(1) {
-        let [subject, names, description] = paragraph.lines().collect::<Vec<_>>()[..] else { panic!("{paragraph}") };
-        described.extend(names.split(' '));
-        let restrictions = names.split(' ').filter_map(|name| ALL.restriction(name));
-        let doubts: BTreeSet<bool> = restrictions.map(|restriction| restriction.concerns == Concern::Doubt).collect();
-        assert!(doubts.len() <= 1, "doubts need a paragraph of their own: {names}");
-        tables[usize::from(doubts.contains(&true))].insert(format!("| {subject} | {description} |\n"));
-    }
-    let actual: Vec<&str> = ALL.restrictions().map(|restriction| restriction.name).collect();
-    let missing: Vec<_> = actual.iter().filter(|name| !described.contains(name)).collect();
-    let unknown: Vec<_> = described.iter().filter(|name| !actual.contains(name)).collect();
-    assert!(missing.is_empty() && unknown.is_empty(), "restrictions.txt lacks {missing:?}, and has {unknown:?}");
-
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../docs/guides/like-aws.md");
-    let mut page = std::fs::read_to_string(path).unwrap();
-    for (head, rows) in HEADS.into_iter().zip(tables) {
-        let (before, rest) = page.split_once(head).unwrap();
-        let after = rest.split_once("\n\n").unwrap().1;
-        page = format!("{before}{head}{}\n{after}", String::from_iter(rows));
-    }
-    expect_test::expect_file![path].assert_eq(&page);
-}
-
-#[test]
-fn a_setting_is_reported_until_its_resource_is_deleted_and_only_if_it_was_stored() {
+fn a_wrong_value_is_refused_but_an_invented_one_is_only_recorded() {
     let world = &mut crate::world();
-    let id = text(&done(world, "route53:CreateHostedZone", zone("main")), "/HostedZone/Id");
-    world.now += 2 * PROBLEM_SHOWN_MS;
-    assert_eq!(reported(world), ["shop.test."]);
-    done(world, "route53:DeleteHostedZone", json!({ "Id": id }));
-    assert!(reported(world).is_empty());
-    done(world, "route53:CreateHostedZone", zone("vpc-1"));
-    refused(world, "route53:CreateHostedZone", zone("main"), "HostedZoneAlreadyExists");
-    assert_eq!(stored(world), 0);
-}
-
-#[test]
-fn like_aws_refuses_the_request_and_an_unfinished_upgrade_records_nothing() {
-    let world = &mut crate::world();
-    world.apply(Command::PutSettings(Settings { like_aws: true, ..Settings::default() }));
     refused(world, "route53:CreateHostedZone", zone("main"), "InvalidVPCId: The VPC ID is invalid.");
+    assert!(reported(world).is_empty());
+    done(world, "route53:CreateHostedZone", zone(&drydock_cloudformation::placeholder::of("Network")));
+    assert_eq!(reported(world), ["route53:CreateHostedZone"]);
+}
 
-    let world = &mut crate::world().at_schema(SCHEMA_STRICTER);
-    world.apply(Command::NewEpoch);
-    done(world, "route53:CreateHostedZone", zone("main"));
-    assert_eq!(stored(world), 0);
+#[test]
+fn an_invented_value_excuses_no_other_mistake_of_a_policy() {
+    let world = &mut crate::world();
+    let invented = drydock_cloudformation::placeholder::of("Bucket");
+    let request = |effect: &str| {
+        let statement =
+            json!({ "Effect": effect, "Action": "s3:GetObject", "Resource": format!("arn:aws:s3:::{invented}") });
+        let policy = json!({ "Version": "2012-10-17", "Statement": [statement] });
+        json!({ "PolicyName": invented, "PolicyDocument": policy.to_string() })
+    };
+    refused(world, "iam:CreatePolicy", request("Alow"), "MalformedPolicyDocumentException");
+    done(world, "iam:CreatePolicy", request("Allow"));
+}
+
+#[test]
+fn a_missing_resource_is_refused_only_where_this_cluster_could_have_it() {
+    let world = &mut crate::world();
+    let request = |account: &str| {
+        let group = format!("arn:aws:logs:eu-west-1:{account}:log-group:runs:*");
+        json!({
+            "name": "orders", "roleArn": "arn:aws:iam::123456789012:role/flow",
+            "definition": r#"{"StartAt": "A", "States": {"A": {"Type": "Succeed"}}}"#,
+            "loggingConfiguration": { "level": "ALL", "destinations": [{ "cloudWatchLogsLogGroup": { "logGroupArn": group } }] },
+        })
+    };
+    refused(world, "stepfunctions:CreateStateMachine", request("123456789012"), "InvalidLoggingConfiguration");
+    done(world, "stepfunctions:CreateStateMachine", request("111122223333"));
+    assert_eq!(reported(world), ["stepfunctions:CreateStateMachine"]);
 }
 
 #[test]

@@ -26,6 +26,6 @@ fn a_new_version_needs_a_token_and_a_rotation_needs_its_function() {
         ("RotateSecret", rotation("missing", "123456789012"), None),
     ] {
         let breach = judge(&Query::new(&world.state, &world.scope), operation, &request);
-        assert_eq!(breach.as_ref().map(|breach| breach.error.name.as_str()), expected, "{request}");
+        assert_eq!(breach.as_ref().err().map(|error| error.name.as_str()), expected, "{request}");
     }
 }

@@ -269,7 +269,7 @@ fn a_key_is_found_by_its_aliases() {
         let found = done(&mut world, "kms:DescribeKey", json!({ "KeyId": name }));
         assert_eq!(found["KeyMetadata"]["KeyId"], key["KeyId"], "{name}");
     }
-    done(&mut world, "kms:EnableKeyRotation", json!({ "KeyId": "alias/shop" }));
+    done(&mut world, "kms:EnableKeyRotation", json!({ "KeyId": key["Arn"] }));
     let status = done(&mut world, "kms:GetKeyRotationStatus", json!({ "KeyId": key["KeyId"] }));
     assert_eq!(status["KeyRotationEnabled"], true);
     let aliases = done(&mut world, "kms:ListAliases", json!({ "KeyId": key["Arn"] }));
@@ -286,7 +286,7 @@ fn a_key_is_found_by_its_aliases() {
 #[test]
 fn a_database_has_an_endpoint_and_no_password() {
     let mut world = crate::world();
-    let request = json!({ "DBInstanceIdentifier": "Api", "DBInstanceClass": "db.t3.micro", "Engine": "postgres", "EngineVersion": "16", "MasterUserPassword": "p4ss" });
+    let request = json!({ "DBInstanceIdentifier": "Api", "DBInstanceClass": "db.t3.micro", "Engine": "postgres", "EngineVersion": "16", "MasterUserPassword": "p4ssword" });
     let made = done(&mut world, "rds:CreateDBInstance", request)["DBInstance"].take();
     assert_eq!((&made["DBInstanceIdentifier"], &made["Endpoint"]["Port"]), (&json!("api"), &json!(5432)), "{made}");
     assert!(!made.to_string().contains("p4ss") && made["DBInstanceStatus"] == "available", "{made}");

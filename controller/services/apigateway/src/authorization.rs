@@ -1,16 +1,12 @@
 //! The IAM actions and resources of API Gateway, which are the methods and paths of its requests in HTTP.
 
 use drydock_kit::authorization::Source::Custom;
-use drydock_kit::authorization::{ApiRequest, ArnForm, Authorization, FormerPermission, Permission, Row, on};
+use drydock_kit::authorization::{ApiRequest, ArnForm, Authorization, Permission, Row, on};
 use drydock_kit::{Model, Registry};
 
 pub(crate) const APIS: &[Authorization] = &[api("apigateway"), api("apigatewayv2")];
 
 const ROWS: &[Row] = &[on("*", &[Custom(path)])];
-
-/// Releases derived the method from an operation's first word, and took POST for all other words.
-const FORMER_METHODS: [(&str, &str); 5] =
-    [("Get", "GET"), ("Put", "PUT"), ("Update", "PATCH"), ("Delete", "DELETE"), ("Untag", "DELETE")];
 
 const fn api(package: &'static str) -> Authorization {
     Authorization {
@@ -40,10 +36,4 @@ fn path(request: &ApiRequest<'_>) -> Vec<String> {
 fn add_method(request: &ApiRequest<'_>, permission: &mut Permission) {
     let Some(method) = model(request).and_then(|model| model.method_of(request.operation)) else { return };
     permission.policy_action = Some(format!("apigateway:{method}"));
-    let known = FORMER_METHODS.into_iter().find(|(verb, _)| request.operation.starts_with(verb));
-    let former = known.map_or("POST", |(_, method)| method);
-    if former != method {
-        permission.former =
-            Some(FormerPermission { action: format!("apigateway:{former}"), resources: vec!["*".to_owned()] });
-    }
 }

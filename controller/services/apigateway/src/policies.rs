@@ -15,13 +15,9 @@ use crate::{invalid, refuse_any};
 const POLICY_BYTES_MAX: usize = 32 * 1_024;
 
 pub(crate) static GRAMMAR: Restriction = policy_restriction!(PolicyRule {
-    name: "apigateway-policy",
     operations: &["apigateway:CreateRestApi", "apigateway:UpdateRestApi"],
-    resource_type: "AWS::ApiGateway::RestApi",
     grammar: Grammar::ImpliedResource,
     policy: given,
-    resource: |_, request| text_at(request, &["/restApiId", "/name"]),
-    stored: None,
     refusal: |flaw| invalid(Aws, format!("Invalid policy document. {flaw}")),
 });
 

@@ -1,20 +1,10 @@
 //! AWS's rules for resources, patches and lists.
 
-use drydock_kit::{Query, restrictions};
-use drydock_state::{Command, Settings};
 use serde_json::{Value, json};
 
 use crate::Api;
 
 impl Api {
-    fn findings(&self) -> usize {
-        restrictions::standing(&Query::new(&self.world.state, &self.world.scope)).len()
-    }
-
-    fn behave_like_aws(&mut self) {
-        self.world.apply(Command::PutSettings(Settings { like_aws: true, ..*self.world.state.settings() }));
-    }
-
     fn resource(&mut self, path: &str) -> Value {
         let resources = self.done("GetResources", json!({}));
         resources["items"].as_array().unwrap().iter().find(|resource| resource["path"] == path).unwrap()["id"].clone()
@@ -32,22 +22,16 @@ fn patch(op: &str, path: &str, value: impl Into<Value>) -> Value {
 }
 
 #[test]
-fn a_variable_beside_a_greedy_variable_is_reported_while_both_exist() {
+fn a_variable_beside_a_greedy_variable_is_refused() {
     let mut api = Api::rest();
     api.add("/", "{rest+}").unwrap();
-    let sibling = api.add("/", "{id}").unwrap();
     api.add("/pets", "{id}").unwrap();
-    assert_eq!(api.findings(), 1);
-    api.done("DeleteResource", json!({ "resourceId": sibling["id"] }));
-    assert_eq!(api.findings(), 0);
-    api.behave_like_aws();
     assert!(api.add("/", "{id}").unwrap_err().contains("A sibling ({rest+})"));
 }
 
 #[test]
 fn routes_must_differ_in_more_than_the_names_of_their_variables() {
     let mut api = Api::http();
-    api.behave_like_aws();
     for key in ["GET /pets/{id}", "PUT /pets/{id}", "GET /pets/{rest+}"] {
         api.done("CreateRoute", json!({ "RouteKey": key }));
     }
@@ -91,9 +75,8 @@ fn replacing_a_media_type_keeps_the_others() {
         json!({ "patchOperations": patch("replace", "/binaryMediaTypes/font~1otf", "font/woff") }),
     );
     assert_eq!(updated["binaryMediaTypes"], json!(["font/ttf", "font/woff"]));
-    assert_eq!(api.findings(), 0);
-    api.done("UpdateRestApi", json!({ "patchOperations": patch("add", "/binaryMediaTypes", "font/otf") }));
-    assert_eq!(api.findings(), 1);
+    let refusal = api.ask("UpdateRestApi", json!({ "patchOperations": patch("add", "/binaryMediaTypes", "font/otf") }));
+    assert!(refusal.unwrap_err().starts_with("BadRequestException"));
 }
 
 #[test]

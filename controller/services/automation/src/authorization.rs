@@ -40,7 +40,7 @@ const CLOUDWATCH: &[Row] = &[
     on("DescribeAlarms DescribeAlarmHistory", &[Custom(described_alarms)]),
     on("*Alarm*", &[Names("alarm:", "AlarmName AlarmNames")]),
     on("*Dashboard*", &[Custom(dashboards)]),
-    on("*Resource", &[Arns("ResourceARN")]).formerly(&[Names("alarm:", "ResourceARN")]),
+    on("*Resource", &[Arns("ResourceARN")]),
 ];
 
 const SCALING: &[Row] =

@@ -40,7 +40,17 @@ fn recorded_resources_act_only_after_their_activation() {
 #[test]
 fn a_recorded_rule_that_can_never_fire_is_listed_as_invalid() {
     let mut cloud = Cloud::at_schema(5);
-    rule(&mut cloud, "import", json!({ "source": "shop" }), task_target(json!({})));
+    // An earlier leader has let this pattern into the log.
+    let request = json!({ "Name": "import", "EventPattern": r#"{"source": "shop"}"# });
+    let request =
+        drydock_world::Request::by_name(drydock_kit::Registry::of(&cloud.world.state), "events", "PutRule", &request)
+            .unwrap();
+    let call = drydock_kit::Call { operation: request.method().to_owned(), request: request.encode() };
+    cloud.world.apply(drydock_state::Command::Call(call));
+    cloud.done(
+        "events:PutTargets",
+        json!({ "Rule": "import", "Targets": [crate::cloud::with(task_target(json!({})), json!({ "Id": "1" }))] }),
+    );
     cloud.world.schema = drydock_state::command::SCHEMA;
     let listed = cloud.done("events:ListAutomation", json!({}));
     cloud.done("events:Activate", listed);

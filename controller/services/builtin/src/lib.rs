@@ -13,14 +13,14 @@ use drydock_kit::{SCHEMA_CALLS, Service};
 /// The built-in APIs. Their writes are commands of the log, so this service has no operations.
 pub static SERVICE: Service = Service {
     restrictions: &[
-        &secret_rules::ROTATION_FUNCTION,
-        &secret_rules::TOKEN,
         &restrictions::PROVIDER_OF_TASK,
         &restrictions::EXTERNAL_COUNT,
         &restrictions::DELETED_DEFINITION,
-        &restrictions::IDENTITY_DOCUMENT,
         &restrictions::ATTRIBUTE_VALUE,
         &restrictions::REPORTED_CONTAINER,
+    ],
+    advisories: &[
+        &restrictions::IDENTITY_DOCUMENT,
         &restrictions::DOUBTED_SERVICE,
         &restrictions::DOUBTED_DELETION,
         &restrictions::DOUBTED_DEFINITION,

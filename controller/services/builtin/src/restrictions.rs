@@ -1,7 +1,7 @@
-//! The requests to ECS that succeed here, but that AWS refuses or may refuse.
+//! The requests to ECS that AWS refuses, or may refuse.
 
 use drydock_kit::Origin::{Aws, Gap};
-use drydock_kit::{AwsError, Concern, Query, Restriction};
+use drydock_kit::{Advisory, AwsError, Basis, Query, Restriction};
 use drydock_model::arn::short_name;
 use drydock_model::capacity::is_fargate;
 use drydock_model::doubts::{Doubtful as _, REBALANCED_TASK_SETS};
@@ -10,48 +10,29 @@ use drydock_proto::ecs;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-pub(crate) static PROVIDER_OF_TASK: Restriction = Restriction {
-    name: "ecs-task-provider",
-    operations: &["ecs:RunTask"],
-    resource_type: "AWS::ECS::Cluster",
-    resource: |query, request| unassociated_provider(query, &typed(request)?),
-    judge: |_, _| {
+pub(crate) static PROVIDER_OF_TASK: Restriction = Restriction::new(&["ecs:RunTask"],
+|_, _| {
         Err(AwsError::invalid_parameter(
             Aws,
             "The specified capacity provider strategy cannot contain a capacity provider that is not associated with the \
              cluster. Associate the capacity provider with the cluster or specify a valid capacity provider and try again.",
         ))
-    },
-    ..Restriction::OF_SHELL
-};
+    }).only_if(|query, request| typed(request).is_some_and(|request| has_unlisted_provider(query, &request)));
 
-pub(crate) static EXTERNAL_COUNT: Restriction = Restriction {
-    name: "ecs-external-count",
-    operations: &["ecs:CreateService"],
-    resource_type: "AWS::ECS::Service",
-    resource: |_, request| {
-        let request: ecs::CreateServiceRequest = typed(request)?;
-        let is_external = request.deployment_controller?.r#type() == ecs::DeploymentControllerType::External;
-        request.service_name.filter(|_| is_external && request.desired_count.is_none())
-    },
-    judge: |_, _| Err(services::no_desired_count()),
-    ..Restriction::OF_SHELL
-};
+pub(crate) static EXTERNAL_COUNT: Restriction = Restriction::new(&["ecs:CreateService"], |_, _| {
+    Err(services::no_desired_count())
+})
+.only_if(|_, request| request["deploymentController"]["type"] == "EXTERNAL" && request["desiredCount"].is_null());
 
-pub(crate) static DELETED_DEFINITION: Restriction = Restriction {
-    name: "ecs-deleted-definition",
-    operations: &["ecs:DeregisterTaskDefinition"],
-    resource_type: "AWS::ECS::TaskDefinition",
-    resource: |query, request| {
-        let definition = query.describe_task_definition(&typed(request)?).ok()?.task_definition?;
-        let is_deleted = definition.status() == ecs::TaskDefinitionStatus::DeleteInProgress;
-        definition.task_definition_arn.filter(|_| is_deleted)
-    },
-    judge: |_, _| Err(AwsError::client(Aws, "The task definition is in the process of being deleted.")),
-    ..Restriction::OF_SHELL
-};
+pub(crate) static DELETED_DEFINITION: Restriction = Restriction::new(&["ecs:DeregisterTaskDefinition"], |_, _| {
+    Err(AwsError::client(Aws, "The task definition is in the process of being deleted."))
+})
+.only_if(|query, request| {
+    let definition = typed(request).and_then(|request| query.describe_task_definition(&request).ok()?.task_definition);
+    definition.is_some_and(|definition| definition.status() == ecs::TaskDefinitionStatus::DeleteInProgress)
+});
 
-pub(crate) static IDENTITY_DOCUMENT: Restriction = Restriction {
+pub(crate) static IDENTITY_DOCUMENT: Advisory = Advisory {
     name: "ecs-identity-document",
     operations: &["ecs:RegisterContainerInstance"],
     resource_type: "AWS::API::Operation",
@@ -62,42 +43,35 @@ pub(crate) static IDENTITY_DOCUMENT: Restriction = Restriction {
     judge: |_, _| {
         Err(AwsError::invalid_parameter(Aws, "The identity document and identity document signature were not valid."))
     },
-    ..Restriction::OF_SHELL
+    basis: Basis::Lenient,
+    ..Advisory::INFERRED
 };
 
-pub(crate) static ATTRIBUTE_VALUE: Restriction = Restriction {
-    name: "ecs-attribute-value",
-    operations: &["ecs:DeleteAttributes"],
-    resource_type: "AWS::API::Operation",
-    resource: |_, request| {
-        let request: ecs::DeleteAttributesRequest = typed(request)?;
-        request.attributes.iter().any(|one| !one.value().is_empty()).then(|| "DeleteAttributes".to_owned())
-    },
+pub(crate) static ATTRIBUTE_VALUE: Restriction = Restriction::new(
+    &["ecs:DeleteAttributes"],
     // The grammar is AWS's.
-    judge: |_, _| Err(AwsError::invalid_parameter(Aws, "Attribute values are not an accepted for this request")),
-    ..Restriction::OF_SHELL
-};
+    |_, _| Err(AwsError::invalid_parameter(Aws, "Attribute values are not an accepted for this request")),
+)
+.only_if(|_, request| {
+    typed::<ecs::DeleteAttributesRequest>(request)
+        .is_some_and(|request| request.attributes.iter().any(|one| !one.value().is_empty()))
+});
 
-pub(crate) static REPORTED_CONTAINER: Restriction = Restriction {
-    name: "ecs-reported-container",
-    operations: &["ecs:SubmitTaskStateChange"],
-    resource_type: "AWS::API::Operation",
-    resource: |query, request| unknown_container(query, request).map(|_| "SubmitTaskStateChange".to_owned()),
-    judge: |query, request| unknown_container(query, request).map_or(Ok(()), Err),
-    ..Restriction::OF_SHELL
-};
+pub(crate) static REPORTED_CONTAINER: Restriction =
+    Restriction::new(&["ecs:SubmitTaskStateChange"], |query, request| {
+        unknown_container(query, request).map_or(Ok(()), Err)
+    });
 
-pub(crate) static DOUBTED_SERVICE: Restriction = Restriction {
+pub(crate) static DOUBTED_SERVICE: Advisory = Advisory {
     name: "ecs-doubted-service",
     operations: &["ecs:CreateService", "ecs:UpdateService"],
     resource_type: "AWS::ECS::Service",
     resource: |query, request| doubt_about_service(query, request).map(|(service, _)| service),
     judge: |query, request| doubted(doubt_about_service(query, request).map(|(_, doubt)| doubt)),
-    concerns: Concern::Doubt,
-    ..Restriction::OF_SHELL
+    ..Advisory::INFERRED
 };
 
-pub(crate) static DOUBTED_DELETION: Restriction = Restriction {
+pub(crate) static DOUBTED_DELETION: Advisory = Advisory {
     name: "ecs-doubted-deletion",
     operations: &["ecs:DeleteService"],
     resource_type: "AWS::ECS::Service",
@@ -108,11 +82,10 @@ pub(crate) static DOUBTED_DELETION: Restriction = Restriction {
         (has_task_sets && !request.force()).then(|| service.name.to_string())
     },
     judge: |_, _| doubted(Some("A service that still has task sets is deleted without force.")),
-    concerns: Concern::Doubt,
-    ..Restriction::OF_SHELL
+    ..Advisory::INFERRED
 };
 
-pub(crate) static DOUBTED_DEFINITION: Restriction = Restriction {
+pub(crate) static DOUBTED_DEFINITION: Advisory = Advisory {
     name: "ecs-doubted-definition",
     operations: &["ecs:RegisterTaskDefinition"],
     resource_type: "AWS::ECS::TaskDefinition",
@@ -123,11 +96,10 @@ pub(crate) static DOUBTED_DEFINITION: Restriction = Restriction {
     judge: |_, request| {
         doubted(typed::<ecs::RegisterTaskDefinitionRequest>(request).and_then(|request| request.doubt()))
     },
-    concerns: Concern::Doubt,
-    ..Restriction::OF_SHELL
+    ..Advisory::INFERRED
 };
 
-pub(crate) static DOUBTED_PROTECTION: Restriction = Restriction {
+pub(crate) static DOUBTED_PROTECTION: Advisory = Advisory {
     name: "ecs-doubted-protection",
     operations: &["ecs:UpdateTaskProtection"],
     resource_type: "AWS::API::Operation",
@@ -135,8 +107,7 @@ pub(crate) static DOUBTED_PROTECTION: Restriction = Restriction {
         typed::<ecs::UpdateTaskProtectionRequest>(request)?.doubt().map(|_| "UpdateTaskProtection".to_owned())
     },
     judge: |_, request| doubted(typed::<ecs::UpdateTaskProtectionRequest>(request).and_then(|request| request.doubt())),
-    concerns: Concern::Doubt,
-    ..Restriction::OF_SHELL
+    ..Advisory::INFERRED
 };
 
 fn doubted(doubt: Option<&str>) -> Result<(), AwsError> {
@@ -162,13 +133,13 @@ fn typed<R: DeserializeOwned>(request: &Value) -> Option<R> {
     R::deserialize(request).ok()
 }
 
-/// The name of the cluster, if the task asks for a provider of Fargate that the cluster doesn't list. Services aren't judged, because
-/// templates that are tested on AWS use these providers in a cluster that lists none.
-fn unassociated_provider(query: &Query<'_>, request: &ecs::RunTaskRequest) -> Option<String> {
-    let cluster = query.cluster(request.cluster.as_deref()).ok()?;
+/// Whether the task asks for a provider of Fargate that the cluster doesn't list. Services aren't judged, because templates that are
+/// tested on AWS use these providers in a cluster that lists none.
+fn has_unlisted_provider(query: &Query<'_>, request: &ecs::RunTaskRequest) -> bool {
+    let Ok(cluster) = query.cluster(request.cluster.as_deref()) else { return false };
     let mut providers = request.capacity_provider_strategy.iter().map(|item| short_name(item.capacity_provider()));
     let is_listed = |name: &str| cluster.document.capacity_providers.iter().any(|listed| listed == name);
-    providers.any(|name| is_fargate(name) && !is_listed(name)).then(|| cluster.name.to_string())
+    providers.any(|name| is_fargate(name) && !is_listed(name))
 }
 
 fn unknown_container(query: &Query<'_>, request: &Value) -> Option<AwsError> {

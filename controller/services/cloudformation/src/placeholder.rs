@@ -4,11 +4,11 @@
 //! A placeholder is a letter followed by 17 hexadecimal digits, so it is a valid name, and its digits make a valid id of EC2. The digits
 //! are a fixed mark, a digest of the value's source, and a digest that tells apart the values which derive from one source.
 
+use drydock_kit::fidelity::STAND_IN_MARK as MARK;
 use drydock_kit::{Origin, Premise, hex};
 use sha2::{Digest as _, Sha256};
 
 const LETTER: char = 'x';
-const MARK: &str = "f0ff11fe0";
 /// The mark and the digest of the source.
 const SOURCE_DIGITS: usize = 14;
 const DIGITS: usize = 17;

@@ -7,7 +7,7 @@ use drydock_kit::Origin::{self, Aws, Gap};
 use drydock_kit::resources::{entries, items, text};
 use drydock_kit::table::Members;
 use drydock_kit::table::rows::set;
-use drydock_kit::{AwsError, Query, Registry, SCHEMA_KEPT_DATA, Scope, State, refused};
+use drydock_kit::{AwsError, Query, Registry, SCHEMA_KEPT_DATA, Scope, refused};
 use drydock_kit::{Leader, Write};
 use drydock_model::arn::partition;
 use drydock_model::reasons::StackNotice;
@@ -84,7 +84,7 @@ fn prepare(leader: &Proposer<'_>, operation: &str, request: &mut Value) -> Resul
     let name = text(&request["StackName"]);
     let proposal = match operation {
         "CreateStack" | "UpdateStack" | "CreateChangeSet" => {
-            leader.propose(operation, request).map_err(|error| worded(state, request.get(FILES).is_some(), error))?
+            leader.propose(operation, request).map_err(|error| worded(request.get(FILES).is_some(), error))?
         }
         "CreateStackRefactor" => {
             StackProposal { refactor: Some(refactor::propose(leader, request)?), ..StackProposal::default() }
@@ -120,10 +120,10 @@ fn prepare(leader: &Proposer<'_>, operation: &str, request: &mut Value) -> Resul
     Ok(())
 }
 
-/// Under the setting `like_aws`, AWS's clients get AWS's own message about a template, without the line or the parser's explanation.
+/// AWS's clients get AWS's own message about a template, without the line or the parser's explanation.
 /// Drydock's command line always sends [`FILES`].
-pub(crate) fn worded(state: &State, has_files: bool, mut error: AwsError) -> AwsError {
-    if !state.settings().like_aws || has_files {
+pub(crate) fn worded(has_files: bool, mut error: AwsError) -> AwsError {
+    if has_files {
         return error;
     }
     if let Some((text, rest)) = error.message.rsplit_once(" (line ")
@@ -191,9 +191,7 @@ fn expand(template: &mut Template<'_>, inputs: &Inputs<'_>) -> Result<(), AwsErr
     if template.uses_sam() && inputs.query.state.schema() < SCHEMA_KEPT_DATA {
         return Err(invalid(Origin::Machine, "SAM needs a finished upgrade. Run `drydock controller finish-upgrade`."));
     }
-    if inputs.query.state.settings().like_aws
-        && let Some(problem) = template.misshapen_mapping()
-    {
+    if let Some(problem) = template.misshapen_mapping() {
         return Err(template.refusal(&problem));
     }
     template.expand(inputs).map_err(|problem| template.refusal(&problem))
@@ -321,9 +319,7 @@ impl Proposer<'_> {
         let nested_body = |url: &str| files.get(url).map(|body| inflate_text(body));
         Unsupported::among(&compiled.resources, Registry::of(state), &nested_body)
             .check(&template, skips_unsupported)?;
-        if state.settings().like_aws
-            && let Some(absent) = ordering::absent_dependencies(&template.root, &compiled.resources).first()
-        {
+        if let Some(absent) = ordering::absent_dependencies(&template.root, &compiled.resources).first() {
             let problem = unresolved(&absent.dependency).within("DependsOn").within(&absent.resource);
             return Err(template.refusal(&problem.within("Resources")));
         }

@@ -1,7 +1,7 @@
 //! The IAM actions and resources of CloudFront.
 
 use drydock_kit::authorization::Source::{Arns, Names};
-use drydock_kit::authorization::{ApiRequest, ArnForm, Authorization, FormerPermission, Permission, Row, on};
+use drydock_kit::authorization::{ApiRequest, ArnForm, Authorization, Permission, Row, on};
 
 pub(crate) const APIS: &[Authorization] = &[Authorization {
     arns: ArnForm::WithoutRegion,
@@ -27,7 +27,5 @@ const CLOUDFRONT: &[Row] = &[
 fn without_tags(request: &ApiRequest<'_>, permission: &mut Permission) {
     if request.operation == "CreateDistributionWithTags" {
         permission.policy_action = Some("cloudfront:CreateDistribution".to_owned());
-        permission.former =
-            Some(FormerPermission { action: permission.action.clone(), resources: permission.resources.clone() });
     }
 }

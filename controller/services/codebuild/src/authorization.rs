@@ -10,7 +10,7 @@ pub(crate) const APIS: &[Authorization] = &[Authorization {
 
 const ROWS: &[Row] = &[
     on("*SourceCredentials ListBuilds ListProjects ListReportGroups", &[]),
-    on("*ReportGroup*", &[Ids("report-group/", "name arn reportGroupArns")]).formerly(&[Custom(projects)]),
+    on("*ReportGroup*", &[Ids("report-group/", "name arn reportGroupArns")]),
     on("*", &[Custom(projects)]),
 ];
 

@@ -13,7 +13,7 @@ const WEBHOOK: Source = Names("webhook:", "name webhook.name");
 const ROWS: &[Row] = &[
     on("ListPipelines", &[]),
     on("ListWebhooks", &[Custom(|request| vec![request.arn("webhook:", "*")])]),
-    on("*Webhook", &[WEBHOOK, Names("", "webhook.targetPipeline")]).formerly(&[WEBHOOK]),
+    on("*Webhook", &[WEBHOOK, Names("", "webhook.targetPipeline")]),
     on("*", &[Custom(pipeline)]),
 ];
 

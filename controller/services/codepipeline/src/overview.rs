@@ -3,10 +3,10 @@
 use drydock_kit::activation::{Activatable, Automation, WAITS};
 use drydock_kit::table::rows::text;
 use drydock_kit::table::{Described, Members, Records};
-use drydock_kit::{Concern, Restriction, Scope, State};
+use drydock_kit::{Restriction, Scope, State};
 use drydock_state::query::catalog::Entry;
 
-use crate::declaration::{self, Pipeline};
+use crate::declaration::Pipeline;
 use crate::proto::state::{PipelineControl, PipelineExecution};
 use crate::table::{PIPELINE, TABLE};
 use crate::{FAILED, control};
@@ -14,15 +14,10 @@ use crate::{FAILED, control};
 pub(crate) const DESCRIBED: &[Described] = &[Described { service: &TABLE, kind: PIPELINE, is_notable: true, describe }];
 pub(crate) const ACTIVATABLE: &[Activatable] = &[Activatable { kind: PIPELINE, list, activate: control::activate }];
 
-pub(crate) static STRUCTURE: Restriction = Restriction {
-    name: "codepipeline-structure",
-    operations: &["codepipeline:CreatePipeline", "codepipeline:UpdatePipeline"],
-    resource_type: "AWS::CodePipeline::Pipeline",
-    resource: |_, request| request["pipeline"]["name"].as_str().map(str::to_owned),
-    judge: |query, request| request.as_object().map_or(Ok(()), |fields| Pipeline::of(fields)?.check(query.scope)),
-    concerns: Concern::Setting,
-    stands: |query, name| declaration::record(query.state, query.scope, name).is_ok(),
-};
+pub(crate) static STRUCTURE: Restriction =
+    Restriction::new(&["codepipeline:CreatePipeline", "codepipeline:UpdatePipeline"], |query, request| {
+        request.as_object().map_or(Ok(()), |fields| Pipeline::of(fields)?.check(query.scope))
+    });
 
 /// What the pipeline would do on AWS, but doesn't do here.
 pub(crate) fn shortfall(pipeline: &Pipeline, scope: &Scope) -> Option<String> {

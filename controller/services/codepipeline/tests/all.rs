@@ -8,8 +8,7 @@ use serde_json::json;
 /// A world whose pipeline `shop` has version 2.
 fn world() -> World {
     let mut world = World::with(&[&drydock_codepipeline::SERVICE]);
-    let request =
-        json!({ "pipeline": { "name": "shop", "roleArn": "arn:aws:iam::123456789012:role/r", "stages": [] } });
+    let request = json!({ "pipeline": starts::declaration() });
     done(&mut world, "codepipeline:CreatePipeline", request.clone());
     done(&mut world, "codepipeline:UpdatePipeline", request);
     world

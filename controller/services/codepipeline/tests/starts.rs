@@ -14,7 +14,7 @@ fn action(name: &str, category: &str, provider: &str, configuration: &Value) -> 
 }
 
 /// Each action's output has the action's name, and is the next action's input.
-fn declaration() -> Value {
+pub(crate) fn declaration() -> Value {
     let settings = json!({ "S3Bucket": "releases", "S3ObjectKey": "shop.zip", "AllowOverrideForS3ObjectKey": "false" });
     let source = action("Get", "Source", "S3", &settings);
     let mut build = action("Make", "Build", "CodeBuild", &json!({ "ProjectName": "make" }));
@@ -40,7 +40,7 @@ fn start(world: &mut World) -> Result<Value, String> {
 }
 
 #[test]
-fn a_pipeline_with_an_invalid_structure_does_not_start() {
+fn a_pipeline_with_an_invalid_structure_is_refused() {
     for (field, value, reason) in [
         ("/stages", json!([declaration()["stages"][0]]), "2 to 50 stages"),
         ("/stages/1/name", json!("Ship it"), "'Ship it' must have"),
@@ -54,7 +54,12 @@ fn a_pipeline_with_an_invalid_structure_does_not_start() {
     ] {
         let mut pipeline = declaration();
         *pipeline.pointer_mut(field).unwrap() = value;
-        let refusal = start(&mut world_with(&pipeline)).unwrap_err();
+        let refusal = ask(
+            &mut World::with(&[&drydock_codepipeline::SERVICE]),
+            "codepipeline:CreatePipeline",
+            &json!({ "pipeline": pipeline }),
+        )
+        .unwrap_err();
         assert!(refusal.contains(reason), "{field}: {refusal}");
     }
 }

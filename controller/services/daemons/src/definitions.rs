@@ -78,11 +78,12 @@ impl Definition {
             .map_or_else(String::new, |description| document_name(description.family(), description.revision().into()))
     }
 
-    /// Under `like_aws`, even an unused definition stays DELETE_IN_PROGRESS for a while.
+    /// With AWS's delays, even an unused definition stays DELETE_IN_PROGRESS for a while.
     fn earliest_deletion(&self, query: &Query<'_>) -> Option<Millis> {
         let settings = query.state.settings();
         let requested_at = millis(self.description.as_ref()?.delete_requested_at.as_ref()?);
-        settings.like_aws.then(|| requested_at + settings.shortened(DEFINITION_DELETION_MS))
+        drydock_kit::fidelity::has_aws_delays(query.state)
+            .then(|| requested_at + settings.shortened(DEFINITION_DELETION_MS))
     }
 
     pub(crate) fn store(&self, apply: &mut Apply<'_>) {

@@ -56,6 +56,7 @@ pub static SERVICE: Service = Service {
     ],
     on_leader: |_, write| write.edit(conversion::screen),
     restrictions: restrictions::ALL,
+    advisories: &[&restrictions::NO_ARNS],
     kinds: &[
         DocumentKind::of::<DaemonFamily>(),
         DocumentKind::of::<Definition>(),

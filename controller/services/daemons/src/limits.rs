@@ -38,7 +38,7 @@ pub(crate) const POLL_MIN_MS: Millis = 200;
 pub(crate) const POLL_PER_INSTANCE_MS: Millis = 2;
 /// The wait between two checks of whether a deleted definition is still in use.
 pub(crate) const DEFINITION_POLL_MS: Millis = 5_000;
-/// Under `like_aws`, the least time for which a deleted definition is DELETE_IN_PROGRESS. Fast timings shorten it.
+/// With AWS's delays, the least time for which a deleted definition is DELETE_IN_PROGRESS. Fast timings shorten it.
 pub(crate) const DEFINITION_DELETION_MS: Millis = 300_000;
-/// Under `like_aws`, the least duration of a deployment. Fast timings don't shorten it, because a client must be able to see it.
+/// With AWS's delays, the least duration of a deployment. Fast timings don't shorten it, because a client must be able to see it.
 pub(crate) const DEPLOYMENT_MIN_MS: Millis = 5_000;

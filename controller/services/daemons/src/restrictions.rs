@@ -1,63 +1,45 @@
 //! The reads of daemons that succeed here, but that AWS refuses.
 
 use drydock_kit::Origin::Aws;
-use drydock_kit::{AwsError, Concern, ExceptionName, Query, Restriction};
+use drydock_kit::{Advisory, AwsError, ExceptionName, Query, Restriction};
 use drydock_model::arn::short_name;
 use drydock_model::names;
 use serde_json::Value;
 
 use crate::arns;
 
-pub(crate) const ALL: &[&Restriction] = &[&CLUSTER_NAME, &ALL_STATUSES, &DESCRIBED_ARNS, &NO_ARNS];
+pub(crate) const ALL: &[&Restriction] = &[&CLUSTER_NAME, &ALL_STATUSES, &DESCRIBED_ARNS];
 
 /// The lengths of the parts of a revision's id.
 const UUID_PARTS: [usize; 5] = [8, 4, 4, 4, 12];
 const DESCRIBING: &[&str] = &["ecs:DescribeDaemonDeployments", "ecs:DescribeDaemonRevisions"];
 
-static CLUSTER_NAME: Restriction = Restriction {
-    name: "ecs-daemons-cluster-name",
-    operations: &["ecs:ListDaemons"],
-    resource_type: "AWS::ECS::Cluster",
-    resource: |_, request| request["clusterArn"].as_str().filter(|cluster| !cluster.is_empty()).map(str::to_owned),
-    judge: |_, request| {
-        let Some(cluster) = request["clusterArn"].as_str() else { return Ok(()) };
-        names::check(ExceptionName::Server, "clusterArn", short_name(cluster))
-            .map_err(|_| AwsError::new(Aws, ExceptionName::Server, "Service Unavailable. Please try again later."))
-    },
-    ..Restriction::OF_SHELL
-};
+static CLUSTER_NAME: Restriction = Restriction::new(&["ecs:ListDaemons"], |_, request| {
+    let Some(cluster) = request["clusterArn"].as_str() else { return Ok(()) };
+    names::check(ExceptionName::Server, "clusterArn", short_name(cluster))
+        .map_err(|_| AwsError::new(Aws, ExceptionName::Server, "Service Unavailable. Please try again later."))
+})
+.only_if(|_, request| request["clusterArn"] != "");
 
-static ALL_STATUSES: Restriction = Restriction {
-    name: "ecs-daemon-definitions-status",
-    operations: &["ecs:ListDaemonTaskDefinitions"],
-    resource_type: "AWS::API::Operation",
-    resource: |_, request| (request["status"] == "ALL").then(|| "ListDaemonTaskDefinitions".to_owned()),
-    judge: |_, request| {
-        if request["revision"] == "LAST_REGISTERED" {
-            return Ok(());
-        }
-        Err(AwsError::invalid_parameter(Aws, "ALL status can only be used with LAST_REGISTERED revision."))
-    },
-    ..Restriction::OF_SHELL
-};
+static ALL_STATUSES: Restriction = Restriction::new(&["ecs:ListDaemonTaskDefinitions"], |_, request| {
+    if request["revision"] == "LAST_REGISTERED" {
+        return Ok(());
+    }
+    Err(AwsError::invalid_parameter(Aws, "ALL status can only be used with LAST_REGISTERED revision."))
+})
+.only_if(|_, request| request["status"] == "ALL");
 
-static DESCRIBED_ARNS: Restriction = Restriction {
-    name: "ecs-daemon-described-arns",
-    operations: DESCRIBING,
-    resource_type: "AWS::ECS::Daemon",
-    resource: |query, request| first_mistake(query, request).map(|(arn, _)| arn.to_owned()),
-    judge: |query, request| first_mistake(query, request).map_or(Ok(()), |(_, error)| Err(error)),
-    ..Restriction::OF_SHELL
-};
+static DESCRIBED_ARNS: Restriction = Restriction::new(DESCRIBING, |query, request| {
+    first_mistake(query, request).map_or(Ok(()), |(_, error)| Err(error))
+});
 
-static NO_ARNS: Restriction = Restriction {
+pub(crate) static NO_ARNS: Advisory = Advisory {
     name: "ecs-daemon-no-arns",
     operations: DESCRIBING,
     resource_type: "AWS::API::Operation",
     resource: |_, request| described(request).next().is_none().then(|| "DescribeDaemon*".to_owned()),
     judge: |_, _| Err(AwsError::invalid_parameter(Aws, "The list of ARNs is empty.")),
-    concerns: Concern::Doubt,
-    ..Restriction::OF_SHELL
+    ..Advisory::INFERRED
 };
 
 /// The ARNs of a request, each with its kind.

@@ -170,7 +170,7 @@ impl Rollout<'_> {
         let is_empty_creation = self.daemon.stable.is_none() && self.census.hosts.is_empty();
         let has_bake_time = !self.is_rolling_back() && !is_empty_creation;
         let bake_ms = if has_bake_time { self.deployment.bake_ms() } else { 0 };
-        let least_ms = if self.query.state.settings().like_aws { DEPLOYMENT_MIN_MS } else { 0 };
+        let least_ms = if drydock_kit::fidelity::has_aws_delays(self.query.state) { DEPLOYMENT_MIN_MS } else { 0 };
         let end = (now + bake_ms).max(self.deployment.created_at.min(now) + least_ms);
         if now < *self.deployment.bake_until.get_or_insert(end) {
             return self.explain("All instances are replaced, and the bake time is running.");

@@ -1,6 +1,6 @@
 //! The IAM actions and resources of RDS, ElastiCache and OpenSearch.
 
-use drydock_kit::authorization::Source::{self, Arns, Custom, Names};
+use drydock_kit::authorization::Source::{Arns, Custom, Names};
 use drydock_kit::authorization::{ApiRequest, ArnForm, Authorization, Row, on};
 
 use crate::resource::identifier;
@@ -24,10 +24,6 @@ const OPTIONS: Kind = ("og:", "OptionGroupName");
 const SUBNETS: Kind = ("subgrp:", "DBSubnetGroupName");
 const DATABASES: &[Kind] = &[INSTANCE, CLUSTER, SNAPSHOT, CLUSTER_SNAPSHOT];
 
-/// Releases kept the case of an identifier, and didn't ask for a database's groups.
-const AS_WRITTEN: &[Source] =
-    &[Custom(|request| DATABASES.iter().flat_map(|(kind, field)| request.arns(kind, field)).collect())];
-
 const RDS: &[Row] = &[
     on("DescribeDBEngineVersions DescribeOrderableDBInstanceOptions", &[]),
     on("*Resource", &[Arns("ResourceName")]),
@@ -37,20 +33,18 @@ const RDS: &[Row] = &[
     on("*DBSubnetGroup*", &[Custom(|request| named_or_all(request, &[SUBNETS]))]),
     on("*Subscription*", &[Custom(|request| named_or_all(request, &[("es:", "SubscriptionName")]))]),
     on("DescribeGlobalClusters", &[Custom(global_clusters)]),
-    on("DescribeDBInstances", &[Custom(|request| named_or_all(request, &[INSTANCE]))]).formerly(AS_WRITTEN),
-    on("DescribeDBClusters", &[Custom(|request| named_or_all(request, &[CLUSTER]))]).formerly(AS_WRITTEN),
-    on("DescribeDBSnapshots", &[Custom(|request| named_or_all(request, &[SNAPSHOT, INSTANCE]))]).formerly(AS_WRITTEN),
-    on("DescribeDBClusterSnapshots", &[Custom(|request| named_or_all(request, &[CLUSTER_SNAPSHOT, CLUSTER]))])
-        .formerly(AS_WRITTEN),
+    on("DescribeDBInstances", &[Custom(|request| named_or_all(request, &[INSTANCE]))]),
+    on("DescribeDBClusters", &[Custom(|request| named_or_all(request, &[CLUSTER]))]),
+    on("DescribeDBSnapshots", &[Custom(|request| named_or_all(request, &[SNAPSHOT, INSTANCE]))]),
+    on("DescribeDBClusterSnapshots", &[Custom(|request| named_or_all(request, &[CLUSTER_SNAPSHOT, CLUSTER]))]),
     on(
         "CreateDBCluster CreateDBInstance ModifyDBCluster ModifyDBInstance RestoreDB*Snapshot",
         &[
             Custom(|request| named(request, DATABASES)),
             Custom(|request| named(request, &[PARAMETERS, CLUSTER_PARAMETERS, OPTIONS, SUBNETS])),
         ],
-    )
-    .formerly(AS_WRITTEN),
-    on("*", &[Custom(|request| named(request, DATABASES))]).formerly(AS_WRITTEN),
+    ),
+    on("*", &[Custom(|request| named(request, DATABASES))]),
 ];
 
 const CACHE: Kind = ("cluster:", "CacheClusterId");

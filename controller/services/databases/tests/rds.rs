@@ -158,7 +158,7 @@ fn libraries_that_the_official_image_lacks_get_a_warning() {
 
 #[test]
 fn a_client_cannot_choose_the_provision() {
-    let forgery = json!({ "DrydockProvision": { "image": "other", "script": "false", "secrets": {} } });
+    let forgery = json!({ "DBInstanceIdentifier": "shop", "DrydockProvision": { "image": "other", "script": "false", "secrets": {} } });
     let mut site = Site::with_shop(forgery.clone());
     assert_eq!(site.container(&site.live()[0]).image(), "postgres:16");
     // A follower of an earlier release forwards requests that haven't passed the entrance.

@@ -51,7 +51,7 @@ pub mod proto {
 
 use acl_entries::*;
 use addresses::*;
-pub use autoscaling::restrictions::JudgedGroup;
+pub use autoscaling::restrictions::MISSING_GROUP;
 pub use autoscaling::settings::{LaunchSettings, launch_settings};
 use drydock_kit::Origin::{self, Aws, Gap};
 use drydock_kit::{
@@ -129,9 +129,9 @@ pub static SERVICE: Service = Service {
     restrictions: &[
         &policy_rules::ENDPOINT,
         &autoscaling::restrictions::FOREIGN_TARGET_GROUP,
-        &autoscaling::restrictions::MISSING_GROUP,
         &autoscaling::restrictions::UNPROTECTED_GROUP,
     ],
+    advisories: &[&MISSING_GROUP],
     described: recorded::agents::DESCRIBED,
     stored: stored::KINDS,
     taggable: tagged::TAGGABLE,

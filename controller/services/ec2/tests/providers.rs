@@ -2,15 +2,14 @@
 
 use drydock_ec2::proto::machines::Machine;
 use drydock_kit::Query;
-use drydock_kit::restrictions::standing;
+use drydock_kit::advisories::standing;
+use drydock_state::Command;
 use drydock_state::command::RegisterInstance;
-use drydock_state::{Command, Settings};
 use drydock_world::{World, done, refused, text};
 use serde_json::{Value, json};
 
 use crate::auto_scaling::{registration, world};
 
-const MISSING: &str = "ClientException: The specified Auto Scaling group does not exist.";
 const UNPROTECTED: &str = "ClientException: The managed termination protection setting for the capacity provider is invalid. To \
                            enable managed termination protection for a capacity provider, the Auto Scaling group must";
 
@@ -30,24 +29,15 @@ fn protect_group(world: &mut World, is_protected: bool) {
     done(world, "autoscaling:UpdateAutoScalingGroup", request);
 }
 
-fn strict_world() -> World {
-    let mut world = world("");
-    world.apply(Command::PutSettings(Settings { like_aws: true, ..Settings::default() }));
-    world
-}
-
 fn reported(world: &World) -> Vec<String> {
     standing(&Query::at(&world.state, &world.scope, world.now)).into_iter().map(|record| record.restriction).collect()
 }
 
 #[test]
-fn like_aws_the_group_must_exist_if_nothing_else_is_wrong() {
-    let w = &mut strict_world();
+fn a_made_up_group_excuses_no_other_mistake() {
+    let w = &mut world("");
     let arn =
         text(&done(w, "autoscaling:DescribeAutoScalingGroups", json!({})), "/AutoScalingGroups/0/AutoScalingGroupARN");
-    for group in ["other", &arn.replace(&w.scope.account, "111122223333")] {
-        refused(w, "ecs:CreateCapacityProvider", creation(group, "ENABLED"), MISSING);
-    }
     for (field, value, exception) in [
         ("cluster", "unknown", "ClusterNotFoundException"),
         ("name", "FARGATE", "ClientException: The specified capacity provider name is invalid."),
@@ -75,8 +65,8 @@ fn a_made_up_group_is_reported_until_an_agent_names_its_provider() {
 }
 
 #[test]
-fn like_aws_termination_protection_needs_a_protected_group() {
-    let w = &mut strict_world();
+fn termination_protection_needs_a_protected_group() {
+    let w = &mut world("");
     refused(w, "ecs:CreateCapacityProvider", creation("pool", "ENABLED"), UNPROTECTED);
     done(w, "ecs:CreateCapacityProvider", creation("pool", "DISABLED"));
     refused(w, "ecs:UpdateCapacityProvider", update("ENABLED"), UNPROTECTED);
@@ -85,17 +75,4 @@ fn like_aws_termination_protection_needs_a_protected_group() {
     protect_group(w, false);
     let draining = json!({ "name": "mine", "autoScalingGroupProvider": { "managedDraining": "DISABLED" } });
     done(w, "ecs:UpdateCapacityProvider", draining);
-}
-
-#[test]
-fn an_unprotected_group_is_reported_until_it_or_its_provider_is_corrected() {
-    let w = &mut world("");
-    done(w, "ecs:CreateCapacityProvider", creation("pool", "ENABLED"));
-    assert_eq!(reported(w), ["ecs-provider-protection"]);
-    done(w, "ecs:UpdateCapacityProvider", update("DISABLED"));
-    assert!(reported(w).is_empty());
-    done(w, "ecs:UpdateCapacityProvider", update("ENABLED"));
-    assert_eq!(reported(w), ["ecs-provider-protection"]);
-    protect_group(w, true);
-    assert!(reported(w).is_empty());
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use drydock_kit::resources::{items, text};
-use drydock_kit::{AwsError, Concern, Query, Restriction};
+use drydock_kit::{AwsError, Query, Restriction};
 use drydock_proto::elasticloadbalancingv2::LoadBalancer;
 use serde_json::Value;
 
@@ -11,15 +11,8 @@ use crate::load_balancers::duplicate_name;
 use crate::tags::tags_of;
 
 /// On AWS, the tags are among the settings that a repeated CreateLoadBalancer must have.
-pub(crate) static REPEATED_CREATION: Restriction = Restriction {
-    name: "elb-repeated-creation",
-    operations: &["elasticloadbalancingv2:CreateLoadBalancer"],
-    resource_type: "AWS::ElasticLoadBalancingV2::LoadBalancer",
-    resource: |_, request| request["Name"].as_str().map(str::to_owned),
-    judge: check_same_tags,
-    concerns: Concern::Request,
-    stands: |query, name| named(query, name).is_some(),
-};
+pub(crate) static REPEATED_CREATION: Restriction =
+    Restriction::new(&["elasticloadbalancingv2:CreateLoadBalancer"], check_same_tags);
 
 fn named(query: &Query<'_>, name: &str) -> Option<LoadBalancer> {
     let all: Vec<LoadBalancer> = query.state.documents(query.scope, "");

@@ -10,7 +10,6 @@ pub(crate) const APIS: &[Authorization] =
     &[Authorization { arns: ArnForm::WithoutRegion, passed_roles, ..Authorization::new("iam", ROWS) }];
 
 const ROLE: &[Source] = &[Custom(|request| entity(request, "role", "Role"))];
-const FIRST_NAMED: &[Source] = &[Custom(first_named)];
 
 /// A request that names several resources acts on the one whose row comes first.
 const ROWS: &[Row] = &[
@@ -23,20 +22,17 @@ const ROWS: &[Row] = &[
     on(
         "*InstanceProfile ListInstanceProfileTags",
         &[Custom(|request| entity(request, "instance-profile", "InstanceProfile"))],
-    )
-    .formerly(FIRST_NAMED),
+    ),
     on("CreateServiceLinkedRole", &[Custom(new_linked_role)]),
     on("GetServiceLinkedRoleDeletionStatus", &[Custom(deleted_linked_role)]),
     // Releases didn't know the path of the role that ECS has in every account.
-    on("GetRole", ROLE)
-        .formerly(&[Custom(|request| request.texts("RoleName").map(|role| request.role_arn(role)).collect())]),
+    on("GetRole", ROLE),
     on("*Role*", ROLE),
-    on("*Group *GroupPolic*", &[Custom(|request| entity(request, "group", "Group"))]).formerly(FIRST_NAMED),
+    on("*Group *GroupPolic*", &[Custom(|request| entity(request, "group", "Group"))]),
     on(
         "*User* *AccessKey* *LoginProfile *MFADevice* *SSHPublicKey* *SigningCertificate* *ServiceSpecificCredential*",
         &[Custom(|request| entity(request, "user", "User"))],
-    )
-    .formerly(FIRST_NAMED),
+    ),
     on("*Policy*", &[Custom(policy)]),
 ];
 
@@ -63,15 +59,6 @@ fn policy(request: &ApiRequest<'_>) -> Vec<String> {
     let Some(arn) = request.text("PolicyArn") else { return as_named(request, "policy", "PolicyName") };
     let existing = request.look_up("GetPolicy", &json!({ "PolicyArn": arn }), "Policy.Arn");
     if existing.is_empty() { vec![arn.to_owned()] } else { existing }
-}
-
-fn first_named(request: &ApiRequest<'_>) -> Vec<String> {
-    let named = [
-        as_named(request, "instance-profile", "InstanceProfileName"),
-        as_named(request, "user", "UserName"),
-        policy(request),
-    ];
-    named.into_iter().flatten().take(1).collect()
 }
 
 fn provider(request: &ApiRequest<'_>) -> Vec<String> {

@@ -63,7 +63,6 @@ pub static SERVICE: Service = Service {
     integration: Some(&Iam),
     resource_types: &[resource_types::TYPES, identity_types::TYPES],
     restrictions: &[
-        &SESSION_TAGS,
         &policy_rules::SESSION,
         &policy_rules::TRUST,
         &policy_rules::MANAGED,
@@ -101,14 +100,6 @@ impl Integration for Iam {
 fn everywhere(scope: &Scope) -> Scope {
     Scope { region: "aws-global".to_owned(), account: scope.account.clone() }
 }
-
-/// AssumeRole with session tags that contradict each other.
-pub static SESSION_TAGS: drydock_kit::Restriction = drydock_kit::Restriction {
-    name: "sts-session-tags",
-    resource_type: "AWS::IAM::Role",
-    stands: |_, _| true,
-    ..drydock_kit::Restriction::OF_SHELL
-};
 
 /// The unique id of a role, if the role exists.
 #[must_use]

@@ -8,7 +8,8 @@ use serde_json::{Value, json};
 const OBJECT: &str = "arn:aws:s3:::files/a/b.txt";
 
 fn with_role() -> World {
-    let (mut world, trust) = (crate::world(), json!({ "Statement": { "Principal": "*", "Action": "sts:AssumeRole" } }));
+    let (mut world, trust) =
+        (crate::world(), json!({ "Statement": { "Effect": "Allow", "Principal": "*", "Action": "sts:AssumeRole" } }));
     done(&mut world, "iam:CreateRole", json!({ "RoleName": "app", "AssumeRolePolicyDocument": trust.to_string() }));
     world
 }

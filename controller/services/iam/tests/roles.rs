@@ -68,7 +68,7 @@ fn a_role_comes_back_as_it_was_made() {
 #[test]
 fn a_role_gets_another_trust_policy() {
     let w = &mut with_role(crate::world());
-    let other = r#"{"Statement":{"Principal":"*","Action":["sts:AssumeRole","sts:TagSession"]}}"#;
+    let other = r#"{"Statement":{"Effect":"Allow","Principal":"*","Action":["sts:AssumeRole","sts:TagSession"]}}"#;
     done(w, "iam:UpdateAssumeRolePolicy", web(json!({ "PolicyDocument": other })));
     for (policy, refusal) in [
         ("[]", "This policy contains invalid Json"),

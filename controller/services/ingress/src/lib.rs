@@ -62,7 +62,7 @@ pub static SERVICE: Service = Service {
             apply_message(apply, request, |apply, name: &String| gateways::updates::finish(apply, name))
         }),
     ],
-    restrictions: restrictions::ALL,
+    advisories: restrictions::ALL,
     kinds: &[
         DocumentKind::of::<IngressAssociation>(),
         DocumentKind::of::<IngressGateway>(),

@@ -1,6 +1,6 @@
 //! The requests that AWS may refuse. Neither a recording nor AWS's documentation has these rules, so they are hints.
 
-use drydock_kit::{AwsError, Concern, Query, Restriction};
+use drydock_kit::{Advisory, AwsError, Query};
 use drydock_model::arn::short_name;
 use drydock_proto::ecs;
 use drydock_state::query::Arns;
@@ -11,9 +11,9 @@ use crate::balancers;
 use crate::express::automation::check_target_value;
 use crate::gateways::{self, associations, configuration};
 
-pub(crate) const ALL: &[&Restriction] = &[&BALANCER_COUNT, &UNMATCHED_CONNECTOR, &SCALING_TARGET];
+pub(crate) const ALL: &[&Advisory] = &[&BALANCER_COUNT, &UNMATCHED_CONNECTOR, &SCALING_TARGET];
 
-static BALANCER_COUNT: Restriction = Restriction {
+static BALANCER_COUNT: Advisory = Advisory {
     name: "ecs-gateway-balancer-count",
     operations: &["ecs:CreateGateway", "ecs:UpdateGateway"],
     resource_type: "AWS::ECS::Gateway",
@@ -24,12 +24,12 @@ static BALANCER_COUNT: Restriction = Restriction {
         let count = gateway.map_or(0, |gateway| balancers::of_pool(query.state, query.scope, &gateway.name).len());
         configuration::check_count(count_max, count)
     },
-    concerns: Concern::Doubt,
     stands: |query, arn| gateways::load(query.state, query.scope, arn).is_some(),
+    ..Advisory::INFERRED
 };
 
 /// A service has a connector, but its cluster has no gateway that matches it.
-pub static UNMATCHED_CONNECTOR: Restriction = Restriction {
+pub static UNMATCHED_CONNECTOR: Advisory = Advisory {
     name: "ecs-gateway-unmatched-connector",
     operations: &["ecs:CreateService", "ecs:UpdateService"],
     resource_type: "AWS::ECS::Service",
@@ -40,11 +40,10 @@ pub static UNMATCHED_CONNECTOR: Restriction = Restriction {
         Some(Arns::new(query.scope, &cluster.name).service(short_name(service)))
     },
     judge: check_connector,
-    concerns: Concern::Doubt,
-    ..Restriction::OF_SHELL
+    ..Advisory::INFERRED
 };
 
-static SCALING_TARGET: Restriction = Restriction {
+static SCALING_TARGET: Advisory = Advisory {
     name: "ecs-express-scaling-target",
     operations: &["ecs:CreateExpressGatewayService", "ecs:UpdateExpressGatewayService"],
     resource_type: "AWS::ECS::ExpressGatewayService",
@@ -53,8 +52,7 @@ static SCALING_TARGET: Restriction = Restriction {
         scaling_target(request).and(service).map(str::to_owned)
     },
     judge: |_, request| scaling_target(request).as_ref().map_or(Ok(()), check_target_value),
-    concerns: Concern::Doubt,
-    ..Restriction::OF_SHELL
+    ..Advisory::INFERRED
 };
 
 /// A request's target, if it has a value whose metric is known. An update without a metric keeps the service's metric.

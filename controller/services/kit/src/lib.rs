@@ -4,8 +4,10 @@
 //! A read gets a version of the state.
 
 pub mod activation;
+pub mod advisories;
 pub mod authorization;
 pub mod blobs;
+pub mod fidelity;
 pub mod frontends;
 pub mod functions;
 pub mod gateways;
@@ -20,7 +22,7 @@ pub mod policies;
 mod reader;
 mod registry;
 pub mod resources;
-pub mod restrictions;
+mod restrictions;
 mod rpc;
 mod service;
 pub mod shards;
@@ -35,6 +37,7 @@ pub mod proto {
     include!(concat!(env!("OUT_DIR"), "/proto.rs"));
 }
 
+pub use advisories::{Advisory, Basis};
 pub use drydock_model::arn::Scope;
 pub use drydock_model::constraints::Violations;
 pub use drydock_model::error::{AwsError, ExceptionName, Origin, Premise};
@@ -52,8 +55,8 @@ pub use drydock_state::{Apply, ClockShift, Document, DocumentKind, Keys, Millis,
 pub use keyring::{Keyring, MockKeyring};
 pub use leader::{Leader, Requester, Write};
 pub use reader::{Reader, Unreadable};
-pub use registry::Registry;
-pub use restrictions::{Concern, Restriction};
+pub use registry::{Registry, Rules};
+pub use restrictions::Restriction;
 pub use rpc::{DynMessage, Handler, Rpc, apply_message, call, convert};
 pub use service::{Api, Bounds, Service};
 

@@ -15,8 +15,8 @@ use crate::proto::recorded::WriteResourceRequest;
 use crate::table::{self, Table};
 use crate::taggable::Taggable;
 use crate::{
-    Api, Apply, AwsError, Call, DocumentKind, Handler, Integration, Outcome, Query, Restriction, Rpc, SCHEMA_CALLS,
-    SCHEMA_STRICTER, Scope, Service, State, Timer,
+    Advisory, Api, Apply, AwsError, Call, DocumentKind, Handler, Integration, Outcome, Query, Restriction, Rpc,
+    SCHEMA_CALLS, SCHEMA_STRICTER, Scope, Service, State, Timer,
 };
 use crate::{Leader, Write};
 
@@ -32,10 +32,19 @@ static SHARED: Service = Service {
 };
 
 /// A list of services. The services of this crate, such as the outbox and managed tasks, are always part of the list.
-pub struct Registry(pub &'static [&'static Service], OnceLock<BTreeMap<&'static str, Wire>>, OnceLock<Restrictions>);
+pub struct Registry(pub &'static [&'static Service], OnceLock<BTreeMap<&'static str, Wire>>, OnceLock<RuleIndex>);
 
 /// By package, and then by operation.
-type Restrictions = BTreeMap<&'static str, BTreeMap<&'static str, Vec<&'static Restriction>>>;
+type RuleIndex = BTreeMap<&'static str, BTreeMap<&'static str, Rules>>;
+
+/// What the leader judges an operation's requests by.
+#[derive(Default)]
+pub struct Rules {
+    /// These refuse.
+    pub restrictions: Vec<&'static Restriction>,
+    /// These leave records.
+    pub advisories: Vec<&'static Advisory>,
+}
 
 /// A `wire.txt`, which is parsed when it is first needed.
 struct Wire {
@@ -72,7 +81,7 @@ impl Registry {
             &crate::outbox::SERVICE,
             &crate::managed::SERVICE,
             &crate::shards::SERVICE,
-            &crate::restrictions::SERVICE,
+            &crate::advisories::SERVICE,
             &SHARED,
         ])
     }
@@ -115,24 +124,35 @@ impl Registry {
         self.services().flat_map(|service| service.restrictions).copied()
     }
 
-    /// A restriction by its name.
-    #[must_use]
-    pub fn restriction(&self, name: &str) -> Option<&'static Restriction> {
-        self.restrictions().find(|restriction| restriction.name == name)
+    /// All advisories.
+    pub fn advisories(&self) -> impl Iterator<Item = &'static Advisory> + use<> {
+        self.services().flat_map(|service| service.advisories).copied()
     }
 
-    /// The restrictions of one operation. Every request asks, so they are indexed.
-    pub fn restrictions_of(&self, package: &str, operation: &str) -> &[&'static Restriction] {
+    /// An advisory by its name.
+    #[must_use]
+    pub fn advisory(&self, name: &str) -> Option<&'static Advisory> {
+        self.advisories().find(|advisory| advisory.name == name)
+    }
+
+    /// The rules of one operation, if it has any. Every request asks, so they are indexed.
+    pub fn rules_of(&self, package: &str, operation: &str) -> Option<&Rules> {
         let index = self.2.get_or_init(|| {
-            let mut index = Restrictions::new();
+            let mut index = RuleIndex::new();
+            let split = |names: &'static [&'static str]| names.iter().filter_map(|name| name.split_once(':'));
             for restriction in self.restrictions() {
-                for (package, operation) in restriction.operations.iter().filter_map(|name| name.split_once(':')) {
-                    index.entry(package).or_default().entry(operation).or_default().push(restriction);
+                for (package, operation) in split(restriction.operations) {
+                    index.entry(package).or_default().entry(operation).or_default().restrictions.push(restriction);
+                }
+            }
+            for advisory in self.advisories() {
+                for (package, operation) in split(advisory.operations) {
+                    index.entry(package).or_default().entry(operation).or_default().advisories.push(advisory);
                 }
             }
             index
         });
-        index.get(package).and_then(|operations| operations.get(operation)).map_or(&[], Vec::as_slice)
+        index.get(package)?.get(operation)
     }
 
     /// All APIs for AWS's clients.

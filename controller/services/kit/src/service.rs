@@ -29,8 +29,10 @@ pub struct Service {
     /// Refuses or changes the service's writes before they enter the log. A single operation of a table can also have
     /// [a step of its own](crate::table::Operation::on_leader), which follows this one.
     pub on_leader: fn(&Leader<'_>, &mut Write<'_>) -> Result<(), AwsError>,
-    /// The rules by which AWS refuses requests that a release has accepted.
+    /// The rules by which the leader refuses requests before they enter the log.
     pub restrictions: &'static [&'static Restriction],
+    /// The rules that only lead to findings.
+    pub advisories: &'static [&'static crate::Advisory],
     /// The first schema of the log that has a write, by the write's path. Older controllers never get an entry that they don't know.
     pub since: fn(&str) -> u32,
     /// Every kind of documents that the service stores.
@@ -73,6 +75,7 @@ impl Service {
             internal: &[],
             on_leader: |_, _| Ok(()),
             restrictions: &[],
+            advisories: &[],
             since,
             kinds: &[],
             timers: &[],

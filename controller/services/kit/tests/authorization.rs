@@ -1,8 +1,6 @@
 //! How the permissions of a request follow from its API's declaration.
 
-use drydock_kit::authorization::{
-    ArnForm, Authorization, FormerPermission, Permission, Source, last_segment, on, with_plain_number,
-};
+use drydock_kit::authorization::{ArnForm, Authorization, Permission, Source, last_segment, on, with_plain_number};
 use drydock_kit::{SCHEMA_STRICTER, Service};
 use drydock_world::{World, scope};
 use serde_json::{Value, json};
@@ -17,7 +15,7 @@ const JOBS: Authorization = Authorization {
         "jobs",
         &[
             on("CreateJob", &[Source::New("job/")]),
-            on("StopJob", &[Source::Ids("job/", "Job")]).formerly(&[Source::Names("job/", "Job")]),
+            on("StopJob", &[Source::Ids("job/", "Job")]),
             on("Tag*", &[Source::Arns("Resources")]),
             on("ListJobs", &[]),
             on("*Job *Jobs", &[Source::Names("job/", "Job Jobs.Name"), Source::Names("queue/", "Queue")]),
@@ -66,15 +64,6 @@ fn the_action_has_the_declared_prefix_and_name() {
         permission.policy_action = Some("batch:POST".to_owned());
         assert_eq!(permission.action_in_policies(), "batch:POST");
     }
-}
-
-#[test]
-fn a_former_permission_is_given_only_where_it_differs() {
-    let former = |operation, job| permission("jobs", operation, &json!({ "Job": job })).former;
-    let expected = FormerPermission { action: "batch:StopJob".to_owned(), resources: vec![arn("job/other/a")] };
-    assert_eq!(former("StopJob", "other/a"), Some(expected));
-    assert_eq!(former("StopJob", "a"), None);
-    assert_eq!(former("GetJob", "other/a"), None);
 }
 
 #[test]

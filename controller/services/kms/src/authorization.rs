@@ -17,7 +17,7 @@ pub(crate) const APIS: &[Authorization] = &[Authorization {
         "kms",
         &[
             on("CreateKey GenerateRandom ListAliases ListKeys ListRetirableGrants", &[]),
-            on("RetireGrant", &[Custom(key_of_grant)]).formerly(&[Custom(|_| vec!["*".to_owned()])]),
+            on("RetireGrant", &[Custom(key_of_grant)]),
             on("*", &[Names("", "AliasName"), Custom(key)]),
         ],
     )

@@ -6,7 +6,7 @@ use drydock_kit::Origin::Aws;
 use drydock_kit::resources::{items, text};
 use drydock_kit::table::{Members, Records, rows};
 use drydock_kit::tags::TAGS_MAX;
-use drydock_kit::{AwsError, Concern, Leader, Query, Restriction, Violations, refused};
+use drydock_kit::{AwsError, Leader, Query, Restriction, Violations, refused};
 use drydock_model::arn::partition;
 use drydock_model::regions::REGIONS;
 use serde_json::Value;
@@ -17,33 +17,16 @@ use crate::specs::{self, SYMMETRIC};
 use crate::table::TABLE;
 use crate::{invalid, managed, unsupported};
 
-const ABOUT_A_KEY: Restriction = Restriction {
-    resource_type: "AWS::KMS::Key",
-    resource: |_, request| Some(request["KeyId"].as_str().unwrap_or("a new key").to_owned()),
-    concerns: Concern::Request,
-    ..Restriction::OF_SHELL
-};
+pub(crate) static SETTINGS: Restriction =
+    Restriction::new(&["kms:CreateKey", "kms:ScheduleKeyDeletion"], judge_settings);
 
-pub(crate) static SETTINGS: Restriction = Restriction {
-    name: "kms-key-settings",
-    operations: &["kms:CreateKey", "kms:ScheduleKeyDeletion"],
-    judge: judge_settings,
-    ..ABOUT_A_KEY
-};
+pub(crate) static ROTATION: Restriction = Restriction::new(&["kms:EnableKeyRotation"], judge_rotation);
 
-pub(crate) static ROTATION: Restriction =
-    Restriction { name: "kms-rotation", operations: &["kms:EnableKeyRotation"], judge: judge_rotation, ..ABOUT_A_KEY };
+pub(crate) static TAGS: Restriction =
+    Restriction::new(&["kms:CreateKey", "kms:ReplicateKey", "kms:TagResource"], judge_tags);
 
-pub(crate) static TAGS: Restriction = Restriction {
-    name: "kms-tags",
-    operations: &["kms:CreateKey", "kms:ReplicateKey", "kms:TagResource"],
-    judge: judge_tags,
-    ..ABOUT_A_KEY
-};
-
-pub(crate) static ALIAS_AS_ID: Restriction = Restriction {
-    name: "kms-alias-as-id",
-    operations: &[
+pub(crate) static ALIAS_AS_ID: Restriction = Restriction::new(
+    &[
         "kms:CancelKeyDeletion",
         "kms:CreateGrant",
         "kms:DisableKey",
@@ -57,12 +40,11 @@ pub(crate) static ALIAS_AS_ID: Restriction = Restriction {
         "kms:UntagResource",
         "kms:UpdateKeyDescription",
     ],
-    judge: |_, request| match text(&request["KeyId"]).contains("alias/") {
+    |_, request| match text(&request["KeyId"]).contains("alias/") {
         true => Err(refused(Aws, "InvalidArnException", "Key Aliases are not supported for this operation.")),
         false => Ok(()),
     },
-    ..ABOUT_A_KEY
-};
+);
 
 fn find(query: &Query<'_>, name: &str) -> Result<Key, AwsError> {
     Key::find(&Records::new(&TABLE, query.state, query.scope), name)

@@ -1,7 +1,5 @@
 //! Keys' settings, rotations and replicas.
 
-use drydock_state::{Command, Settings};
-
 use super::*;
 
 #[test]
@@ -25,7 +23,7 @@ fn a_key_lists_the_algorithms_of_its_spec() {
 }
 
 #[test]
-fn mistakes_that_releases_accepted_are_refused_only_like_aws() {
+fn wrong_settings_are_refused() {
     let tag = |name: &str| json!({ "TagKey": name, "TagValue": "" });
     for (operation, fields, expected) in [
         ("kms:CreateKey", json!({}), OK),
@@ -42,13 +40,10 @@ fn mistakes_that_releases_accepted_are_refused_only_like_aws() {
         ("kms:TagResource", json!({ "Tags": [tag("AWS:a")] }), "TagException"),
         ("kms:DisableKey", json!({ "KeyId": "alias/app" }), "InvalidArnException"),
     ] {
-        for like_aws in [false, true] {
-            let (mut world, key) = world_with(json!({}));
-            done(&mut world, "kms:CreateAlias", json!({ "AliasName": "alias/app", "TargetKeyId": key["KeyId"] }));
-            world.apply(Command::PutSettings(Settings { like_aws, ..Settings::default() }));
-            let request = if operation == "kms:CreateKey" { fields.clone() } else { with(&key, fields.clone()) };
-            check(&mut world, operation, &request, if like_aws { expected } else { OK });
-        }
+        let (mut world, key) = world_with(json!({}));
+        done(&mut world, "kms:CreateAlias", json!({ "AliasName": "alias/app", "TargetKeyId": key["KeyId"] }));
+        let request = if operation == "kms:CreateKey" { fields } else { with(&key, fields) };
+        check(&mut world, operation, &request, expected);
     }
 }
 

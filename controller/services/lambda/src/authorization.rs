@@ -13,10 +13,9 @@ const ROWS: &[Row] = &[
     on(
         "DeleteEventSourceMapping GetEventSourceMapping UpdateEventSourceMapping",
         &[Names("event-source-mapping:", "UUID")],
-    )
-    .formerly(FUNCTION),
-    on("*CodeSigningConfig", &[Custom(function), Arns("CodeSigningConfigArn")]).formerly(FUNCTION),
-    on("ListTags TagResource UntagResource", &[Custom(tagged)]).formerly(FUNCTION),
+    ),
+    on("*CodeSigningConfig", &[Custom(function), Arns("CodeSigningConfigArn")]),
+    on("ListTags TagResource UntagResource", &[Custom(tagged)]),
     on("*", FUNCTION),
 ];
 

@@ -103,6 +103,7 @@ pub static SERVICE: Service = Service {
     integration: Some(&Functions),
     on_leader: provision::on_leader,
     restrictions: &restrictions::ALL,
+    advisories: &[&restrictions::MISSING_CODE, &restrictions::MISSING_LAYER],
     resource_types: &[resource_types::TYPES],
     stored: stored::KINDS,
     taggable: tagged::TAGGABLE,

@@ -75,10 +75,10 @@ impl Configuration {
         streams::stream_of(self.event_source_arn()).is_some()
     }
 
-    /// The response to a write. Programs that were written for a release expect the final state instead of AWS's `passing_state`.
+    /// The response to a write. It has AWS's `passing_state`, although the mapping is ready.
     fn written(mut self, apply: &Apply<'_>, passing_state: &str) -> Self {
         self.last_processing_result = streams::last_result(apply.state, apply.scope, &self, None);
-        if apply.state.settings().like_aws {
+        if drydock_kit::fidelity::has_aws_results(apply.state) {
             self.state = Some(passing_state.to_owned());
         }
         self

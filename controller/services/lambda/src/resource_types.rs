@@ -259,7 +259,7 @@ fn reason_to_record(run: &Run<'_>, source: &str) -> Option<&'static str> {
         Some("Drydock doesn't support tumbling windows")
     } else {
         let Query { state, scope, .. } = run.query;
-        let is_tolerated = run.is_first && !state.settings().like_aws && !streams::exists(state, scope, source);
+        let is_tolerated = run.is_first && !streams::exists(state, scope, source);
         is_tolerated.then_some("Drydock doesn't have the stream")
     }
 }

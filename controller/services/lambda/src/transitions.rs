@@ -1,6 +1,7 @@
-//! The passing states and the revisions that AWS gives a function. A function here is ready at once, and programs that were written for a
-//! release rely on that, so only the setting `like_aws` shows these states. They follow from the time, and need no timer.
+//! The passing states and the revisions that AWS gives a function. A function here is ready at once, so only a cluster
+//! with AWS's delays shows these states. They follow from the time, and need no timer.
 
+use drydock_kit::fidelity::{has_aws_delays, has_aws_results};
 use drydock_kit::{Apply, AwsError, Millis, Query, Scope};
 
 use crate::conflict;
@@ -20,8 +21,7 @@ pub const fn duration_ms(is_creation: bool) -> Millis {
 }
 
 pub(crate) fn begin(apply: &mut Apply<'_>, is_creation: bool) -> Option<LambdaTransition> {
-    let is_shown = apply.state.settings().like_aws;
-    is_shown.then(|| LambdaTransition {
+    has_aws_delays(apply.state).then(|| LambdaTransition {
         ends_at: apply.now + duration_ms(is_creation),
         is_creation,
         revision_id: apply.ids.uuid(),
@@ -73,7 +73,7 @@ pub(crate) fn revision_of(query: &Query<'_>, name: Name<'_>) -> Result<String, A
 
 /// AWS also changes that id with the tags, the policy and each published version. Returns the new id.
 pub(crate) fn renew_revision(apply: &mut Apply<'_>, name: Name<'_>) -> Option<String> {
-    if !apply.state.settings().like_aws {
+    if !has_aws_results(apply.state) {
         return None;
     }
     let revision = Some(apply.ids.uuid());

@@ -1,7 +1,7 @@
 //! What AWS does differently from the releases: passing states, retired runtimes and the words of errors.
 
 use drydock_kit::Origin::Aws;
-use drydock_kit::{Query, refused, restrictions};
+use drydock_kit::{Query, refused};
 use drydock_lambda::proto::lambda::{LastUpdateStatus, State};
 use drydock_lambda::{Target, transitions, wording};
 use drydock_state::Command;
@@ -53,15 +53,18 @@ fn a_permission_changes_the_revision_without_outdating_environments() {
 }
 
 #[test]
-fn a_retired_runtime_is_a_finding_until_it_is_replaced() {
-    assert!(strict_site().update(json!({ "Runtime": "python3.7" })).unwrap_err().contains("no longer supported"));
+fn a_retired_runtime_is_refused() {
     let mut site = Site::new();
-    for (changes, findings) in
-        [(json!({ "Runtime": "python3.7" }), 1), (json!({ "Timeout": 5 }), 1), (json!({ "Runtime": "python3.13" }), 0)]
-    {
-        site.update(changes).unwrap();
-        assert_eq!(restrictions::standing(&query(&site)).len(), findings);
-    }
+    assert!(site.update(json!({ "Runtime": "python3.7" })).unwrap_err().contains("no longer supported"));
+    site.update(json!({ "Runtime": "python3.13" })).unwrap();
+}
+
+#[test]
+fn a_cluster_that_skips_delays_has_a_function_ready_at_once() {
+    let mut site = strict_site();
+    let settings = drydock_state::Settings { skips_delays: true, ..*site.0.state.settings() };
+    site.0.apply(Command::PutSettings(settings));
+    assert_eq!(site.create(json!({ "FunctionName": "g" })).unwrap().state(), State::Active);
 }
 
 #[test]

@@ -2,14 +2,14 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use drydock_kit::{Query, restrictions};
+use drydock_kit::Query;
 use drydock_logs::failures;
 use drydock_logs::filters::{MetricFilters, Reader, Subscription};
 use drydock_model::ids;
 use drydock_proto::agent::{LogAnswer, LogEvent};
 use drydock_state::Command;
 use drydock_state::command::LogChange;
-use drydock_world::{World, ask, done, refused, scope, text};
+use drydock_world::{World, ask, done, refused, text};
 use serde_json::{Value, from_value, json};
 
 pub(crate) fn with_group() -> World {
@@ -18,11 +18,14 @@ pub(crate) fn with_group() -> World {
     world
 }
 
-pub(crate) fn put_metric_filter(world: &mut World, pattern: &str, mut metric: Value) {
+fn metric_filter(pattern: &str, mut metric: Value) -> Value {
     metric["metricName"] = "m".into();
     metric["metricNamespace"] = "App".into();
-    let filter = json!({ "logGroupName": "app", "filterName": "f", "filterPattern": pattern, "metricTransformations": [metric] });
-    done(world, "logs:PutMetricFilter", filter);
+    json!({ "logGroupName": "app", "filterName": "f", "filterPattern": pattern, "metricTransformations": [metric] })
+}
+
+pub(crate) fn put_metric_filter(world: &mut World, pattern: &str, metric: Value) {
+    done(world, "logs:PutMetricFilter", metric_filter(pattern, metric));
 }
 
 pub(crate) fn event(world: &World, stream: &str, message: &str) -> LogEvent {
@@ -66,15 +69,16 @@ fn values_and_dimensions_come_from_the_event_and_a_bad_event_spoils_no_other() {
 }
 
 #[test]
-fn a_filter_that_aws_refuses_is_stored_and_reported() {
+fn a_filter_needs_a_pattern_that_has_the_fields_of_its_dimensions() {
     let world = &mut with_group();
-    for (pattern, metric, findings) in [
-        ("{ $.a = ", json!({ "metricValue": "1" }), 1),
-        ("ERROR", json!({ "metricValue": "1" }), 0),
-        ("ERROR", json!({ "metricValue": "1", "dimensions": { "A": "$.a" } }), 1),
+    for (pattern, metric, is_wrong) in [
+        ("{ $.a = ", json!({ "metricValue": "1" }), true),
+        ("ERROR", json!({ "metricValue": "1" }), false),
+        ("ERROR", json!({ "metricValue": "1", "dimensions": { "A": "$.a" } }), true),
     ] {
-        put_metric_filter(world, pattern, metric);
-        assert_eq!(restrictions::standing(&Query::new(&world.state, &scope())).len(), findings, "{pattern}");
+        let response = ask(world, "logs:PutMetricFilter", &metric_filter(pattern, metric));
+        let is_invalid = response.is_err_and(|error| error.starts_with("InvalidParameterException"));
+        assert_eq!(is_invalid, is_wrong, "{pattern}");
     }
     world.apply(Command::Logs(LogChange::DeleteGroup(from_value(json!({ "logGroupName": "app" })).unwrap())));
     assert_eq!(Reader::all(&world.state), []);
@@ -148,18 +152,18 @@ fn an_event_counts_at_its_own_time_from_two_weeks_ago_to_two_hours_ahead() {
 #[test]
 fn a_metric_has_a_number_and_either_a_default_or_up_to_three_dimensions() {
     let world = &mut with_group();
-    for (metric, findings) in [
-        (json!({ "metricValue": "many" }), 1),
-        (json!({ "metricValue": "1", "defaultValue": 0 }), 0),
-        (json!({ "metricValue": "1", "defaultValue": 0, "dimensions": { "A": "$.a" } }), 1),
-        (json!({ "metricValue": "1", "dimensions": { "A": "$.a", "B": "$.b", "C": "$.c" } }), 0),
-        (json!({ "metricValue": "1", "dimensions": { "A": "$.a", "B": "$.b", "C": "$.c", "D": "$.d" } }), 1),
+    for (metric, is_wrong) in [
+        (json!({ "metricValue": "many" }), true),
+        (json!({ "metricValue": "1", "defaultValue": 0 }), false),
+        (json!({ "metricValue": "1", "defaultValue": 0, "dimensions": { "A": "$.a" } }), true),
+        (json!({ "metricValue": "1", "dimensions": { "A": "$.a", "B": "$.b", "C": "$.c" } }), false),
+        (json!({ "metricValue": "1", "dimensions": { "A": "$.a", "B": "$.b", "C": "$.c", "D": "$.d" } }), true),
     ] {
-        put_metric_filter(world, "{ $.a = * }", metric.clone());
-        assert_eq!(restrictions::standing(&Query::new(&world.state, &scope())).len(), findings, "{metric}");
+        let response = ask(world, "logs:PutMetricFilter", &metric_filter("{ $.a = * }", metric.clone()));
+        let is_invalid = response.is_err_and(|error| error.starts_with("InvalidParameterException"));
+        assert_eq!(is_invalid, is_wrong, "{metric}");
     }
     done(world, "logs:DeleteMetricFilter", json!({ "logGroupName": "app", "filterName": "f" }));
-    assert_eq!(restrictions::standing(&Query::new(&world.state, &scope())), []);
     assert_eq!(Reader::all(&world.state), []);
 }
 

@@ -2,13 +2,13 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use drydock_kit::SCHEMA_KEPT_DATA;
 use drydock_kit::activation::Automation;
-use drydock_kit::{Query, SCHEMA_KEPT_DATA, restrictions};
 use drydock_logs::filters::{Reader, Subscription};
 use drydock_proto::agent::LogEvent;
 use drydock_state::Command;
 use drydock_state::command::LogChange;
-use drydock_world::{World, done, refused, scope, text};
+use drydock_world::{World, ask, done, refused, scope, text};
 use serde_json::{Value, from_value, json};
 
 use crate::filters::{event, with_group};
@@ -27,10 +27,6 @@ fn filter(destination: &str, role: Option<&str>) -> Value {
         "logGroupName": "app", "filterName": "errors", "filterPattern": "ERROR",
         "destinationArn": destination, "roleArn": role,
     })
-}
-
-fn findings(world: &World) -> String {
-    restrictions::standing(&Query::new(&world.state, &scope())).into_iter().map(|record| record.message).collect()
 }
 
 fn automation(world: &World) -> Automation {
@@ -53,13 +49,12 @@ fn a_destination_must_exist_and_only_a_stream_takes_a_role() {
         (&FIREHOSE.replace("eu-", "us-"), Some(ROLE), "region and account"),
         ("arn:aws:sqs:eu-west-1:123456789012:queue", None, "vendor sqs"),
     ] {
-        done(world, PUT, filter(destination, role));
-        assert!(findings(world).contains(expected), "{destination}: {}", findings(world));
+        let refusal = ask(world, PUT, &filter(destination, role)).unwrap_err();
+        assert!(refusal.contains(expected), "{destination}: {refusal}");
     }
     let central = "arn:aws:logs:eu-west-1:999999999999:destination:central";
     for (destination, role) in [(FUNCTION, None), (KINESIS, Some(ROLE)), (FIREHOSE, Some(ROLE)), (central, None)] {
         done(world, PUT, filter(destination, role));
-        assert_eq!(findings(world), "", "{destination}");
         assert_eq!(automation(world).problem.is_some(), destination == central);
     }
 }
@@ -71,8 +66,8 @@ fn a_function_may_get_the_log_of_any_function_but_itself() {
         create_group(world, group);
         let mut request = filter(FUNCTION, None);
         request["logGroupName"] = group.into();
-        done(world, PUT, request);
-        assert_eq!(findings(world).contains("reserved for the function logs"), is_reserved);
+        let refusal = ask(world, PUT, &request).err();
+        assert_eq!(refusal.map(|text| text.contains("reserved for the function logs")), is_reserved.then_some(true));
     }
 }
 

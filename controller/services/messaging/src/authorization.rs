@@ -1,6 +1,6 @@
 //! The IAM actions and resources of SQS and SNS.
 
-use drydock_kit::authorization::Source::{Custom, Names};
+use drydock_kit::authorization::Source::Custom;
 use drydock_kit::authorization::{ApiRequest, Arn, Authorization, Permission, Row, last_segment, on};
 
 use crate::sqs::moves;
@@ -15,8 +15,7 @@ const SQS: &[Row] =
 
 const SNS: &[Row] = &[
     on("ListSubscriptions ListTopics", &[]),
-    on("*SubscriptionAttributes Unsubscribe", &[Custom(topic_of_subscription)])
-        .formerly(&[Names("", "SubscriptionArn")]),
+    on("*SubscriptionAttributes Unsubscribe", &[Custom(topic_of_subscription)]),
     on("*", &[Custom(topics)]),
 ];
 

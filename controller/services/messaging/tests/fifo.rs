@@ -1,7 +1,6 @@
 //! FIFO queues: groups, deduplication, and a comparison with an obvious model.
 
 use drydock_model::ids;
-use drydock_state::{Command, Settings};
 use drydock_world::refused;
 
 use super::*;
@@ -24,7 +23,7 @@ fn a_group_gives_the_messages_before_its_first_message_in_flight() {
 }
 
 #[test]
-fn an_entry_without_a_group_fails_its_whole_batch_only_like_aws() {
+fn an_entry_without_a_group_fails_its_whole_batch() {
     let world = &mut world();
     create(world, QUEUE, json!({}));
     let batch = |body: &str| {
@@ -32,10 +31,8 @@ fn an_entry_without_a_group_fails_its_whole_batch_only_like_aws() {
             json!([{ "Id": "1", "MessageBody": body, "MessageGroupId": "g" }, { "Id": "2", "MessageBody": "x" }]);
         json!({ "QueueUrl": QUEUE, "Entries": entries })
     };
-    assert_eq!(done(world, "sqs:SendMessageBatch", batch("kept"))["Failed"][0]["Id"], "2");
-    world.apply(Command::PutSettings(Settings { like_aws: true, ..*world.state.settings() }));
     refused(world, "sqs:SendMessageBatch", batch("refused"), "InvalidParameterValueException");
-    assert_eq!(bodies(world, QUEUE), ["kept"]);
+    assert!(bodies(world, QUEUE).is_empty());
 }
 
 #[test]

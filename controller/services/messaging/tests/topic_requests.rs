@@ -1,10 +1,8 @@
 //! Topics: the requests that AWS refuses or treats as repetitions, pending subscriptions, permissions, and the forms of links.
 
+use drydock_kit::SCHEMA_KEPT_DATA;
 use drydock_kit::outbox::{self, HttpDelivery};
-use drydock_kit::restrictions::standing;
-use drydock_kit::{Query, SCHEMA_KEPT_DATA};
 use drydock_messaging::{TRACE_HEADER, hide_pending_arns};
-use drydock_state::{Command, Settings};
 use drydock_world::{ask_as_controller, refused, scope};
 
 use super::*;
@@ -35,7 +33,7 @@ fn attributes(world: &mut World, subscription: &Value) -> Value {
 }
 
 #[test]
-fn some_mistakes_are_findings_by_default_and_errors_only_like_aws() {
+fn mistakes_get_the_errors_of_aws() {
     // 26 values count three times on the third level, and two values of the first level double that.
     let policy = json!({ "a": { "b": { "c": vec![1; 26] } }, "d": [1, 2] }).to_string();
     let without_label = json!({ "DataType": "String.", "StringValue": "a" });
@@ -60,9 +58,6 @@ fn some_mistakes_are_findings_by_default_and_errors_only_like_aws() {
         ),
     ] {
         let (world, operation) = (&mut with_topic(world()), &format!("sns:{operation}"));
-        done(world, operation, request.clone());
-        assert_eq!(standing(&Query::at(&world.state, &world.scope, world.now)).len(), 1, "{request}");
-        world.apply(Command::PutSettings(Settings { like_aws: true, ..*world.state.settings() }));
         let refusal = ask(world, operation, &request).unwrap_err();
         assert!(refusal.ends_with(ending), "{refusal}");
     }

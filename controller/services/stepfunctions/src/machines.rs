@@ -138,7 +138,7 @@ pub(crate) fn validate(records: &Records<'_>, request: &Members) -> Answered {
     let definition = text(request, "definition");
     let mut problem = validation::check(records.state, definition).err();
     // Terraform validates before it creates, so this operation accepts whatever CreateStateMachine accepts.
-    if problem.is_none() && records.state.settings().like_aws {
+    if problem.is_none() {
         problem = validation::check_for_aws(definition, text(request, "type") == "EXPRESS").err();
     }
     let result = if problem.is_none() { "OK" } else { "FAIL" };

@@ -3,73 +3,31 @@
 use drydock_kit::Origin::Aws;
 use drydock_kit::resources::items;
 use drydock_kit::table::{Members, Records, rows};
-use drydock_kit::{AwsError, Concern, Query, Restriction, refused};
-use drydock_model::arn::partition;
+use drydock_kit::{AwsError, Query, Restriction, refused};
 use serde_json::Value;
 
 use crate::table::TABLE;
 use crate::{executions, machines, requests, validation};
 
-const MACHINE_TYPE: &str = "AWS::StepFunctions::StateMachine";
 const WRITES: &[&str] = &["stepfunctions:CreateStateMachine", "stepfunctions:UpdateStateMachine"];
 
 pub(crate) const ALL: &[&Restriction] = &[
-    &Restriction {
-        name: "states-definition",
-        operations: WRITES,
-        resource_type: MACHINE_TYPE,
-        resource: |query, request| request.get("definition").and_then(|_| machine_arn(query, request)),
-        judge: judge_definition,
-        concerns: Concern::Setting,
-        stands: exists,
-    },
-    &Restriction {
-        name: "states-logging",
-        operations: WRITES,
-        resource_type: MACHINE_TYPE,
-        resource: |query, request| {
-            request
-                .get("name")
-                .or_else(|| request.get("loggingConfiguration"))
-                .and_then(|_| machine_arn(query, request))
-        },
-        judge: judge_logging,
-        concerns: Concern::Setting,
-        stands: exists,
-    },
-    &Restriction {
-        name: "states-express-history",
-        operations: &[
+    &Restriction::new(WRITES, judge_definition).only_if(|_, request| request.get("definition").is_some()),
+    &Restriction::new(WRITES, judge_logging),
+    &Restriction::new(
+        &[
             "stepfunctions:DescribeExecution",
             "stepfunctions:DescribeStateMachineForExecution",
             "stepfunctions:GetExecutionHistory",
             "stepfunctions:ListExecutions",
             "stepfunctions:StopExecution",
         ],
-        resource_type: MACHINE_TYPE,
-        resource: machine_arn,
-        judge: judge_express_history,
-        concerns: Concern::Request,
-        stands: exists,
-    },
+        judge_express_history,
+    ),
 ];
-
-/// The state machine that a request names, creates, or whose execution it names.
-fn machine_arn(query: &Query<'_>, request: &Value) -> Option<String> {
-    let name = match request["stateMachineArn"].as_str().or_else(|| request["executionArn"].as_str()) {
-        Some(arn) => arn.split(':').nth(6)?,
-        None => request["name"].as_str()?,
-    };
-    let scope = query.scope;
-    Some(format!("arn:{}:states:{}:{}:stateMachine:{name}", partition(&scope.region), scope.region, scope.account))
-}
 
 fn machine(query: &Query<'_>, arn: &str) -> Option<Members> {
     machines::find(&Records::new(&TABLE, query.state, query.scope), arn).ok()
-}
-
-fn exists(query: &Query<'_>, arn: &str) -> bool {
-    machine(query, arn).is_some()
 }
 
 fn is_for_express_machine(query: &Query<'_>, request: &Value) -> bool {
@@ -87,20 +45,18 @@ fn judge_definition(query: &Query<'_>, request: &Value) -> Result<(), AwsError> 
 fn judge_logging(query: &Query<'_>, request: &Value) -> Result<(), AwsError> {
     let logging = &request["loggingConfiguration"];
     let is_off = logging["level"].as_str().is_none_or(|level| level == "OFF");
-    let problem = match items(&logging["destinations"]) {
+    let (origin, problem) = match items(&logging["destinations"]) {
         [] | [_] if is_off => return Ok(()),
         [destination] => {
-            let arn = destination["cloudWatchLogsLogGroup"]["logGroupArn"].as_str();
-            let group = arn.and_then(|arn| query.state.log_group(query.scope, arn.split(':').nth(6)?));
-            // A group that doesn't exist here may exist on AWS, so it is no finding.
-            if group.is_some() || !query.state.settings().like_aws {
+            let arn = destination["cloudWatchLogsLogGroup"]["logGroupArn"].as_str().unwrap_or_default();
+            if arn.split(':').nth(6).and_then(|name| query.state.log_group(query.scope, name)).is_some() {
                 return Ok(());
             }
-            "Log Destination not found."
+            (drydock_kit::Origin::missing(arn), "Log Destination not found.")
         }
-        _ => "Must specify exactly one Log Destination.",
+        _ => (Aws, "Must specify exactly one Log Destination."),
     };
-    Err(refused(Aws, "InvalidLoggingConfiguration", format!("Invalid Logging Configuration: {problem}")))
+    Err(refused(origin, "InvalidLoggingConfiguration", format!("Invalid Logging Configuration: {problem}")))
 }
 
 /// AWS keeps no record of Express executions.

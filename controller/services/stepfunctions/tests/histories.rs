@@ -1,6 +1,5 @@
 //! The events of executions, the causes of their errors, and the rules for Express state machines.
 
-use drydock_state::{Command, Settings};
 use drydock_world::{World, text};
 use serde_json::{Value, json};
 
@@ -105,20 +104,14 @@ fn a_payload_that_holds_json_reaches_the_function_as_that_json() {
 }
 
 #[test]
-fn an_express_machine_that_waits_is_reported_and_under_like_aws_refused() {
+fn an_express_machine_that_waits_is_refused() {
     let world = &mut World::with(&[&drydock_stepfunctions::SERVICE]);
-    let findings =
-        |world: &World| drydock_kit::restrictions::standing(&drydock_kit::Query::new(&world.state, &world.scope)).len();
     let mut request =
         machine(&json!({ "A": { "Type": "Task", "Resource": "arn:aws:states:::ecs:runTask.sync", "End": true } }));
     request["type"] = "EXPRESS".into();
-    let arn = done(world, "CreateStateMachine", request.clone())["stateMachineArn"].take();
-    assert_eq!(findings(world), 1);
-    let corrected = machine(&json!({ "A": { "Type": "Succeed" } }));
-    done(world, "UpdateStateMachine", json!({ "stateMachineArn": arn, "definition": corrected["definition"] }));
-    assert_eq!(findings(world), 0);
-
-    world.apply(Command::PutSettings(Settings { like_aws: true, ..*world.state.settings() }));
+    let mut correct = machine(&json!({ "A": { "Type": "Succeed" } }));
+    correct["type"] = "EXPRESS".into();
+    let arn = done(world, "CreateStateMachine", correct)["stateMachineArn"].take();
     let refusal =
         ask(world, "UpdateStateMachine", &json!({ "stateMachineArn": arn, "definition": request["definition"] }))
             .unwrap_err();

@@ -4,7 +4,7 @@ use drydock_kit::blobs;
 use drydock_world::{World, ask, ask_as_controller, done};
 use serde_json::{Value, json};
 
-use crate::{assert_refusal, be_like_aws};
+use crate::assert_refusal;
 
 const MINUTE_MS: u64 = 60_000;
 
@@ -96,7 +96,7 @@ fn only_a_controller_names_the_blob_of_a_part() {
 }
 
 #[test]
-fn idle_filters_and_reserved_tags_are_refused_only_like_aws() {
+fn idle_filters_and_reserved_tags_are_refused() {
     let filters = json!([{ "filterType": "WILDCARD", "filter": "dev*" }]);
     let requests = [
         (
@@ -108,10 +108,7 @@ fn idle_filters_and_reserved_tags_are_refused_only_like_aws() {
             "InvalidTagParameterException",
         ),
     ];
-    let (lenient, strict) = (&mut crate::world(), &mut crate::world());
-    be_like_aws(strict);
     for (request, exception) in requests {
-        assert_refusal(ask(strict, "ecr:CreateRepository", &request), exception);
-        done(lenient, "ecr:CreateRepository", request);
+        assert_refusal(ask(&mut crate::world(), "ecr:CreateRepository", &request), exception);
     }
 }

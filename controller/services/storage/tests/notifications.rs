@@ -212,7 +212,10 @@ fn two_rules_must_differ_in_their_events_prefixes_or_suffixes() {
 
 #[test]
 fn a_configuration_has_at_most_a_hundred_rules_for_standard_destinations_in_its_region() {
-    let rules = |count| json!({ "QueueConfigurations": vec![filtered_rule("s3:ObjectCreated:*", "", ""); count] });
+    let rules = |count| {
+        let rule = |number: usize| filtered_rule("s3:ObjectCreated:*", &format!("{number}/"), "");
+        json!({ "QueueConfigurations": Vec::from_iter((0..count).map(rule)) })
+    };
     let world = &mut bucket_with(rules(100));
     be_like_aws(world);
     for (configuration, excerpt) in [
@@ -221,7 +224,7 @@ fn a_configuration_has_at_most_a_hundred_rules_for_standard_destinations_in_its_
         (to_queue(&QUEUE.replace("eu-", "us-")), "region is not valid"),
         (to_queue(&format!("{QUEUE}.fifo")), "FIFO SQS queues"),
         (to_topic(&format!("{TOPIC}.fifo")), "FIFO SNS topics"),
-        (to_topic(TOPIC), "Unable to validate"),
+        (to_topic(&format!("{TOPIC}-gone")), "Unable to validate"),
         (
             json!({ "QueueConfigurations": [filtered_rule("s3:ObjectCreated:Delete", "", "")] }),
             "event is not supported",

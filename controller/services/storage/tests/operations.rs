@@ -171,7 +171,7 @@ fn pages_of_keys_have_each_key_and_prefix_once() {
 fn a_lock_is_taken_once_and_goes_with_its_table() {
     let w = &mut crate::world();
     let table = json!({
-        "TableName": "locks", "KeySchema": [{ "AttributeName": "LockID", "KeyType": "HASH" }],
+        "TableName": "locks", "BillingMode": "PAY_PER_REQUEST", "KeySchema": [{ "AttributeName": "LockID", "KeyType": "HASH" }],
         "AttributeDefinitions": [{ "AttributeName": "LockID", "AttributeType": "S" }],
     });
     ask(w, "dynamodb:CreateTable", &table).unwrap();
@@ -204,7 +204,7 @@ fn a_lock_is_taken_once_and_goes_with_its_table() {
 fn furnished(schema: u32) -> World {
     let mut world = crate::world().at_schema(schema);
     let table = json!({
-        "TableName": "locks", "KeySchema": [{ "AttributeName": "Id", "KeyType": "HASH" }],
+        "TableName": "locks", "BillingMode": "PAY_PER_REQUEST", "KeySchema": [{ "AttributeName": "Id", "KeyType": "HASH" }],
         "AttributeDefinitions": [{ "AttributeName": "Id", "AttributeType": "S" }], "DeletionProtectionEnabled": true,
     });
     let database = json!({

@@ -10,7 +10,8 @@ use crate::versions::s3;
 /// A bucket with the objects `a` and `b`, of which `b` has a public ACL, and with these changes to a statement for everybody.
 fn bucket(statements: &[Value]) -> World {
     let mut world = crate::world();
-    s3(&mut world, "CreateBucket", json!({})).unwrap();
+    s3(&mut world, "CreateBucket", json!({ "ObjectOwnership": "ObjectWriter" })).unwrap();
+    s3(&mut world, "DeletePublicAccessBlock", json!({})).unwrap();
     for (key, acl) in [("a", "authenticated-read"), ("b", "public-read")] {
         let object = json!({ "Key": key, "ACL": acl, "ETag": "e", "Blobs": [{ "digest": key, "size": 1 }] });
         s3(&mut world, "PutObject", object).unwrap();
@@ -56,7 +57,6 @@ fn an_object_is_public_if_a_policy_or_its_acl_certainly_lets_everybody_read_it()
         (vec![json!({ "Action": "s3:PutObject" })], "b"),
         (vec![json!({ "Principal": { "AWS": "123456789012" } })], "b"),
         (vec![json!({ "Principal": { "Service": "cloudfront.amazonaws.com" } })], "b"),
-        (vec![json!({ "Principal": null })], "b"),
         (vec![json!({}), json!({ "Effect": "Deny", "Resource": "arn:aws:s3:::shop/b" })], "a"),
         (vec![json!({}), deny_outside], ""),
     ] {
@@ -66,9 +66,11 @@ fn an_object_is_public_if_a_policy_or_its_acl_certainly_lets_everybody_read_it()
 }
 
 #[test]
-fn the_public_access_block_counts_under_like_aws() {
+fn the_public_access_block_counts() {
     let world = &mut bucket(&[json!({})]);
-    crate::be_like_aws(world);
+    let block =
+        json!({ "PublicAccessBlockConfiguration": { "RestrictPublicBuckets": true, "IgnorePublicAcls": true } });
+    s3(world, "PutPublicAccessBlock", block).unwrap();
     assert_eq!(public(world), "");
     let block = json!({ "PublicAccessBlockConfiguration": { "RestrictPublicBuckets": true } });
     s3(world, "PutPublicAccessBlock", block).unwrap();

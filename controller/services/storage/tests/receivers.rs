@@ -27,15 +27,18 @@ const QUEUES: Table = Table {
 };
 const TOPICS: Table = Table {
     name: "sns",
-    operations: &[write("Publish"), Operation::new("GetTopicAttributes", NO_TOPIC, "", "")],
+    operations: &[write("Publish"), Operation::new("GetTopicAttributes", ONE_TOPIC, "", "")],
     ..QUEUES
 };
-const NO_TOPIC: Does = Does::Answer(|_, _| Err(refused(Aws, "NotFoundException", "Topic does not exist")));
+const ONE_TOPIC: Does = Does::Answer(|_, request| {
+    let exists = request["TopicArn"].as_str().is_some_and(|arn| arn.ends_with(":news"));
+    if exists { Ok(Members::new()) } else { Err(refused(Aws, "NotFoundException", "Topic does not exist")) }
+});
 const BUS: Table = Table { name: "events", operations: &[write("AnnounceEvent")], ..QUEUES };
 /// The leader's Publish passes the entrance, which needs AWS's model.
 const MODELS: &[(&str, &str)] = &[("sns", include_str!("../../messaging/proto/drydock/sns/v1/wire.txt"))];
 
-/// A lookup finds every queue and no topic.
+/// A lookup finds every queue and the topic `news`.
 pub(crate) static SERVICE: Service =
     Service { tables: &[&QUEUES, &TOPICS, &BUS], ..Service::new(&[], MODELS, |_| SCHEMA_KEPT_DATA) };
 

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use drydock_kit::{Query, SCHEMA_KEPT_DATA, SCHEMA_STRICTER, blobs, restrictions};
+use drydock_kit::{SCHEMA_KEPT_DATA, SCHEMA_STRICTER, blobs};
 use drydock_model::ids;
 use drydock_storage::buckets::is_version_id;
 use drydock_world::{World, ask_as_controller};
@@ -227,7 +227,7 @@ fn expiry_continues_after_a_full_batch_and_returns_to_the_earlier_keys() {
 }
 
 #[test]
-fn writes_that_only_aws_refuses_succeed_and_are_recorded() {
+fn wrong_writes_get_the_errors_of_aws() {
     for (operation, mut request, expected) in [
         ("PutObject", json!({ "IfMatch": "*" }), "NotImplemented"),
         ("PutObject", json!({ "StorageClass": "SNOW" }), "InvalidStorageClass"),
@@ -244,9 +244,8 @@ fn writes_that_only_aws_refuses_succeed_and_are_recorded() {
         put(world, "report", "first");
         request["Key"] = json!("report");
         request["Blobs"] = json!([]);
-        s3(world, operation, request).unwrap();
-        let records = restrictions::standing(&Query::new(&world.state, &world.scope));
-        assert!(records.iter().any(|record| record.exception == expected), "{expected}: {records:?}");
+        let refusal = s3(world, operation, request).unwrap_err();
+        assert!(refusal.starts_with(expected), "{expected}: {refusal}");
     }
 }
 

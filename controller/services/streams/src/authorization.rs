@@ -13,7 +13,7 @@ const ROWS: &[Row] = &[
     on("DescribeLimits ListStreams", &[]),
     on("ListShards", &[NAMED, Custom(|request| stream_of_token(request, "NextToken"))]),
     on("GetRecords", &[NAMED, Custom(|request| stream_of_token(request, "ShardIterator"))]),
-    on("DeregisterStreamConsumer DescribeStreamConsumer", &[Custom(consumer)]).formerly(&[NAMED]),
+    on("DeregisterStreamConsumer DescribeStreamConsumer", &[Custom(consumer)]),
     on("*", &[NAMED]),
 ];
 

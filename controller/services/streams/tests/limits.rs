@@ -83,7 +83,7 @@ fn a_stream_has_at_most_50_tags_and_a_page_has_no_more() {
 fn a_policy_is_json_of_at_most_20_kib() {
     let world = &mut world(1);
     let request = |policy: &str, bytes: usize| json!({ "ResourceARN": ARN, "Policy": format!("{policy:bytes$}") });
-    let policy = r#"{"Statement": []}"#;
+    let policy = r#"{"Statement": {"Effect": "Deny", "Principal": "*", "Action": "kinesis:*", "Resource": "*"}}"#;
     refused(world, "kinesis:PutResourcePolicy", request("{", 1), INVALID);
     refused(world, "kinesis:PutResourcePolicy", request(policy, 20_481), INVALID);
     done(world, "kinesis:PutResourcePolicy", request(policy, 20_480));

@@ -7,6 +7,7 @@ use drydock_leader::timers::{Due, Timers, Turn};
 use drydock_proto::Operation;
 use drydock_requests::entrance::{self, Audience};
 use drydock_requests::path::{self, Decision};
+use drydock_requests::restrictions::Sender;
 use drydock_requests::{Request, Response, answer, restrictions};
 use drydock_state::{Command, Envelope, Outcome, codec};
 use prost::Message as _;
@@ -89,11 +90,11 @@ impl World {
 
     fn respond(&mut self, request: &Request) -> Result<Response, AwsError> {
         let (response, records) = if request.is_write() {
-            let Decision { command, records } = self.decide_write(&self.scope, request.clone())?;
+            let Decision { command, records } = self.decide_write(&self.scope, request.clone(), Sender::Client)?;
             let outcome = self.apply(command);
             (path::written(&self.state, &self.scope, request, outcome)?, records)
         } else {
-            let records = restrictions::judge(&Query::at(&self.state, &self.scope, self.now), request)?;
+            let records = restrictions::judge(&Query::at(&self.state, &self.scope, self.now), request, Sender::Client)?;
             (answer::read(&self.state, &self.scope, self.now, request, None)?, records)
         };
         let (package, operation) = request.name();
@@ -113,13 +114,13 @@ impl World {
         self.events = events;
     }
 
-    fn decide_write(&self, scope: &Scope, mut request: Request) -> Result<Decision, AwsError> {
+    fn decide_write(&self, scope: &Scope, mut request: Request, sender: Sender) -> Result<Decision, AwsError> {
         (self.fetch)(&mut request)?;
         let seed = self.log.len() as u128;
         let keyring = MockKeyring(seed);
         let leader =
             Leader { images: &self.images, ..Leader::new(Query::at(&self.state, scope, self.now), &keyring, seed) };
-        let Decision { command, records } = path::decide(&leader, request)?;
+        let Decision { command, records } = path::decide(&leader, request, sender)?;
         // The leader refuses a command that doesn't fit into an entry.
         let envelope = self.envelope(command);
         codec::encode(&envelope).map_err(|error| AwsError::client(Gap, error.to_string()))?;
@@ -139,7 +140,7 @@ impl World {
                 Some(call) if !call.is_event => (self.function)(&call).map(|reply| Command::Call(reply.into_call())),
                 _ => entrance::read_call(Registry::of(&self.state), due.actor.as_ref(), service, operation, request)
                     .and_then(|request| {
-                        let decision = self.decide_write(&due.scope, request)?;
+                        let decision = self.decide_write(&due.scope, request, Sender::of(due.actor.as_ref()))?;
                         *records = decision.records;
                         Ok(decision.command)
                     }),

@@ -6,12 +6,10 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use bytes::Bytes;
+use drydock_controller_hooks::Client;
 use drydock_controller_hooks::host::answers::Answer;
 use drydock_controller_hooks::host::caller::Caller;
 use drydock_controller_hooks::host::errors::{ApiError, EXCEPTION_KEY};
-use drydock_controller_hooks::{Client, restrictions};
-use drydock_kit::restrictions::OUTSIDE_MODEL;
-use drydock_kit::{AwsError, Query};
 use drydock_proto::Encoded;
 use drydock_requests::{Request as Operation, entrance};
 use drydock_services::ALL;
@@ -115,46 +113,14 @@ impl Handler {
         }
         let operation = match entrance::admit(&ALL, &operation) {
             Ok(replacement) => replacement.unwrap_or(operation),
-            Err(misfit) => return Box::pin(self.tolerate(operation, misfit, caller, metadata, client)).await,
+            Err(misfit) => {
+                // A caller who lacks the permission is told so and audited, whatever else is wrong with the request.
+                self.core.authorize_request(&mut caller, &operation)?;
+                return Err(misfit.into());
+            }
         };
         self.core.authorize_request(&mut caller, &operation)?;
         self.read_or_write(operation, &caller, metadata, client).await
-    }
-
-    /// Serves a request that doesn't fit AWS's model if a release did so, and leaves a finding.
-    async fn tolerate(
-        &self,
-        operation: Operation,
-        misfit: AwsError,
-        mut caller: Caller,
-        metadata: &MetadataMap,
-        client: Option<std::net::SocketAddr>,
-    ) -> Result<Answer, ApiError> {
-        let tolerated = entrance::admit_loosely(&ALL, &operation);
-        // A caller who lacks the permission is told so and audited, whatever else is wrong with the request.
-        self.core.authorize_request(&mut caller, tolerated.as_ref().unwrap_or(&operation))?;
-        let Some(operation) = tolerated else { return Err(misfit.into()) };
-        let (package, name) = operation.name();
-        let label = format!("{package}:{name}");
-        let records = {
-            let version = self.core.view.now();
-            let query = Query::at(&version.state, &caller.scope, self.core.clock.now_ms());
-            Vec::from_iter(OUTSIDE_MODEL.tolerate(&query, &label, &label, Err(misfit.clone()))?)
-        };
-        let is_write = operation.is_write();
-        let answer = match self.read_or_write(operation, &caller, metadata, client).await {
-            // The model's message names the member, which the operation's own refusal may not.
-            Err(ApiError::Aws(_) | ApiError::Relayed { code: Code::InvalidArgument | Code::NotFound, .. }) => {
-                return Err(misfit.into());
-            }
-            answer => answer?,
-        };
-        if is_write {
-            restrictions::record(self.core.host(), &caller.scope, records).await;
-        } else {
-            restrictions::record_in_background(self.core.host(), &caller.scope, records);
-        }
-        Ok(answer)
     }
 
     async fn read_or_write(

@@ -372,6 +372,7 @@ macro_rules! settings {
                 enforce_egress_rules: row.enforce_egress_rules,
                 like_aws: row.like_aws,
                 skip_unsupported: row.skip_unsupported,
+                skips_delays: row.skips_delays,
                 managed_engines: row.managed_engines as u32,
                 $($field: row.$field),+
             }
@@ -401,6 +402,7 @@ macro_rules! settings {
                 enforce_egress_rules: row.enforce_egress_rules,
                 like_aws: row.like_aws,
                 skip_unsupported: row.skip_unsupported,
+                skips_delays: row.skips_delays,
                 managed_engines: match row.managed_engines {
                     1 => Engines::Auto,
                     2 => Engines::Run,

@@ -77,10 +77,12 @@ pub struct Settings {
     pub enforce_egress_rules: bool,
     /// Whether new databases and caches run.
     pub managed_engines: Engines,
-    /// Mistakes that are certain to fail on AWS fail here too, instead of only being reported.
+    /// Networks and permissions that are certain to fail on AWS fail here too, instead of only being reported.
     pub like_aws: bool,
     /// In every stack, resources of types that Drydock doesn't support become placeholders.
     pub skip_unsupported: bool,
+    /// Steps that are instant here stay so under [`Self::like_aws`].
+    pub skips_delays: bool,
 }
 
 /// What `--fast` divides ECS's long waits by: 40 s become 2 s, 27 min become 81 s.
@@ -122,6 +124,7 @@ impl Default for Settings {
             managed_engines: Engines::Record,
             like_aws: false,
             skip_unsupported: false,
+            skips_delays: false,
         }
     }
 }

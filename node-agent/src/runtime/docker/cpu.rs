@@ -18,9 +18,7 @@ const FUNCTION_MIB_A_VCPU: i64 = 1_769;
 /// Whether a task belongs to `drydock dev`, where a quick start matters more than Fargate's limits. A rehearsal's trial
 /// keeps those limits.
 pub(super) fn is_relaxed(task: &TaskSpec) -> bool {
-    !task.assigned.local_overrides.is_empty()
-        && !task.assigned.has_fargate_restrictions
-        && !local::is_trial(&task.assigned.group)
+    !task.assigned.local_overrides.is_empty() && !local::is_trial(&task.assigned.group)
 }
 
 /// The CPU units that a task can't exceed.
@@ -131,12 +129,10 @@ mod tests {
     fn a_project_loses_its_limit_but_keeps_its_weight() {
         let plain = AssignedTask::default();
         let local = AssignedTask { local_overrides: [Default::default()].into(), ..Default::default() };
-        let like_aws = AssignedTask { has_fargate_restrictions: true, ..local.clone() };
         let build = AssignedTask { cluster: managed::CLUSTER.into(), ..Default::default() };
         for (assigned, size, expected) in [
             (&plain, Some("512"), (512, Some(512))),
             (&local, Some("512"), (512, None)),
-            (&like_aws, Some("512"), (512, Some(512))),
             (&plain, None, (2, None)),
             (&local, None, (256, None)),
             (&build, None, (256, None)),

@@ -13,7 +13,13 @@ impl Director<'_> {
     pub(super) fn carry_out_request(&mut self, request: Request) -> Result<Outcome, String> {
         let operation = request.name().1.to_owned();
         let state = self.state();
-        let decision = match shell::decide(Query::at(&state, &scope(), state.now()), request, None, 0) {
+        let decision = match shell::decide(
+            Query::at(&state, &scope(), state.now()),
+            request,
+            None,
+            0,
+            drydock_requests::restrictions::Sender::Client,
+        ) {
             Ok(decision) => decision,
             Err(Failure::Refused(error)) => return Err(format!("{operation} is refused: {error}")),
             Err(Failure::NoKey) => return Err(format!("{operation} needs a key for secrets")),

@@ -72,6 +72,7 @@ async fn a_cors_rule_grants_a_page_no_permission() -> Result<()> {
     gets(member, ("POST /uploads", &[SITE, FORM], &signed_form(&token)), 204).await?;
 
     let statement = json!({ "Effect": "Allow", "Principal": "*", "Action": "s3:PutObject", "Resource": "arn:aws:s3:::uploads/in/*" });
+    expect(member, ("DELETE /uploads?publicAccessBlock", &[], ""), 204, "").await?;
     expect(member, ("PUT /uploads?policy", &[], &json!({ "Statement": [statement] }).to_string()), 204, "").await?;
     for (first, status) in
         [("PUT /uploads/in/a", 200), ("PUT /uploads/a", 403), ("GET /uploads/in/a", 403), ("GET /uploads", 403)]

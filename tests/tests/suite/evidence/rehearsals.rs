@@ -66,8 +66,8 @@ fn rehearse_a_missing_key(up: &Up) -> Result<()> {
     let saved = up.folder.with_file_name("saved.yaml").display().to_string();
     let wrong = revision(up, "web", &with_secret(&format!("{secret}:pasword::")))?;
     let texts = ["roll back", "secret database has no key pasword", "valueFrom"];
-    verdict(up, &["--deploy", &wrong, "--write", &saved], 1, &texts)?;
-    verdict(up, &[&saved], 1, &texts)?;
+    verdict(up, &["--deploy", &wrong, "--write", &saved], 4, &texts)?;
+    verdict(up, &[&saved], 4, &texts)?;
 
     let correct = revision(up, "web", &with_secret(&format!("{secret}:password::")))?;
     let output = up.drydock(&["simulate", "--seeds", "1", "--no-timeline", "--deploy", &correct])?;
@@ -120,7 +120,7 @@ fn rehearse_definitions(site: &Site) -> Result<()> {
         (with_secret(&secret.replace("database", "typo")), "secret typo", with_secret(&secret)),
         (with_log_group("typo"), "log group typo doesn't exist", with_log_group("app")),
     ] {
-        verdict(up, &["--deploy", &revision(up, "app", &mistake)?], 1, &["roll back", cause])?;
+        verdict(up, &["--deploy", &revision(up, "app", &mistake)?], 4, &["roll back", cause])?;
         let line = verdict(up, &["--deploy", &revision(up, "app", &correction)?], 0, &[])?;
         ensure!(!line.contains("memory") && !line.contains("SIGTERM"), "{line}");
     }
@@ -140,9 +140,9 @@ async fn rehearse_signals(up: &Up) -> Result<()> {
 
 async fn rehearse_settings(up: &Up) -> Result<()> {
     let short_delay = ["--deploy", "slow", "--deregistration-delay", "1"];
-    let is_named = async || verdict(up, &short_delay, 1, &["deregistration delay"]).map(drop);
+    let is_named = async || verdict(up, &short_delay, 4, &["deregistration delay"]).map(drop);
     wait::holds("a slow request has been observed", FINDING_MAX, is_named).await?;
-    verdict(up, &["--deploy", "slow", "--health-check-grace-period", "5"], 1, &["roll back", "grace period"])?;
+    verdict(up, &["--deploy", "slow", "--health-check-grace-period", "5"], 4, &["roll back", "grace period"])?;
     verdict(up, &["--deploy", "slow"], 0, &[]).map(drop)
 }
 

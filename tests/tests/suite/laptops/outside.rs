@@ -54,7 +54,7 @@ fn dev(laptop: &Laptop, settings: &str) -> Result<String> {
 fn rehearse(laptop: &Laptop) -> Result<String> {
     let container = json!({ "name": "app", "image": "127.0.0.1:9/next", "memory": 64 });
     laptop.ecs("RegisterTaskDefinition", &json!({ "family": "next", "containerDefinitions": [container] }))?;
-    drydock(laptop, "simulate --deploy app=next 2>&1; [ $? = 1 ]")
+    drydock(laptop, "simulate --deploy app=next 2>&1; [ $? = 4 ]")
 }
 
 /// Returns when an agent has tried to pull from ECR and from another registry.

@@ -204,6 +204,14 @@ pub(super) fn add(
                     }
                 }));
             }
+            if wanted.invented_role.as_ref() == Some(&one.logical_id) {
+                facts.doubts.push(DoubtfulResource {
+                    ids: vec![one.id.clone()],
+                    doubt: Doubt::Incomplete.into(),
+                    source: "the permissions of the application, which Compose files don't have".to_owned(),
+                    respects: vec![Respect::Permissions.into()],
+                });
+            }
             let planned = instance.resources.iter().find(|resource| resource.id == one.logical_id);
             let origin = planned.map_or(&one.logical_id, |resource| &resource.origin);
             let (file, line) = match wanted.places.get(origin) {

@@ -41,24 +41,6 @@ fn a_request_that_does_not_fit_the_model_is_refused_everywhere() {
 }
 
 #[test]
-fn the_operations_of_the_third_release_take_loose_requests_in_the_models_types() {
-    let loosely = |package, operation, fields: Value| {
-        let request = Request::by_name(&ALL, package, operation, &fields).unwrap();
-        entrance::admit_loosely(&ALL, &request).map(|request| request.fields().unwrap())
-    };
-    assert_eq!(
-        loosely("rds", "CreateDBInstance", json!({ "AllocatedStorage": "20", "MultiAZ": "true", "EngineVersion": 16 })),
-        Some(json!({ "AllocatedStorage": 20, "MultiAZ": true, "EngineVersion": "16" }))
-    );
-    assert_eq!(loosely("events", "PutRule", json!({ "State": "ON" })), Some(json!({ "State": "ON" })));
-    assert!(loosely("ssm", "GetParameters", json!({ "Names": vec!["a"; 11] })).is_some());
-    assert_eq!(loosely("rds", "CreateDBInstance", json!({ "AllocatedStorage": "many" })), None);
-    assert_eq!(loosely("stepfunctions", "CreateStateMachine", json!({ "definition": {} })), None);
-    assert_eq!(loosely("events", "AnnounceEvent", json!({})), None);
-    assert_eq!(loosely("kinesis", "CreateStream", json!({})), None);
-}
-
-#[test]
 fn clients_and_schedules_reach_no_internal_operation() {
     let mut internal = 0;
     for table in ALL.tables() {

@@ -1,7 +1,6 @@
 //! The notifications of buckets: their destinations, their backlog and their loop guard.
 
-use drydock_kit::restrictions::standing;
-use drydock_kit::{Query, SCHEMA_KEPT_DATA, SCHEMA_STRICTER};
+use drydock_kit::{SCHEMA_KEPT_DATA, SCHEMA_STRICTER};
 use drydock_state::{Command, Settings};
 use drydock_world::{World, ask, ask_as_controller, done, text};
 use serde_json::{Value, json};
@@ -149,7 +148,7 @@ fn a_configuration_of_an_earlier_release_waits_for_its_activation() {
 }
 
 #[test]
-fn a_configuration_that_aws_refuses_is_reported_until_it_is_corrected() {
+fn a_configuration_that_aws_refuses_is_refused() {
     let repeated = &to_queue("q")["QueueConfigurations"][0];
     for (configuration, expected) in [
         (to_queue("missing"), "Unable to validate"),
@@ -157,12 +156,6 @@ fn a_configuration_that_aws_refuses_is_reported_until_it_is_corrected() {
         (json!({ "QueueConfigurations": [repeated, repeated] }), "ambiguously"),
     ] {
         let world = &mut prepared(crate::world());
-        let reported = |world: &World| standing(&Query::at(&world.state, &world.scope, world.now));
-        configure(world, configuration.clone()).unwrap();
-        assert!(reported(world)[0].message.contains(expected));
-        configure(world, to_queue("q")).unwrap();
-        assert!(reported(world).is_empty());
-        be_like_aws(world);
         assert!(configure(world, configuration).unwrap_err().contains(expected));
     }
 }

@@ -158,7 +158,7 @@ fn the_roles_that_a_request_passes_are_found() {
 
 fn with_role() -> World {
     let mut world = crate::world();
-    let trust = json!({ "Statement": { "Principal": "*", "Action": "sts:AssumeRole" } }).to_string();
+    let trust = json!({ "Statement": { "Effect": "Allow", "Principal": "*", "Action": "sts:AssumeRole" } }).to_string();
     done(
         &mut world,
         "iam:CreateRole",

@@ -61,7 +61,7 @@ fn lists_are_filtered_sorted_and_paged() {
     assert_eq!(describe(&mut site, "logs")["revision"], 2);
     for (request, expected) in [
         (json!({}), "agent:1 agent:2 agent-x:1 logs:1 logs:2"),
-        (json!({ "sort": "DESC", "status": "ALL" }), "logs:3 logs:2 logs:1 agent-x:1 agent:2 agent:1"),
+        (json!({ "sort": "DESC" }), "logs:2 logs:1 agent-x:1 agent:2 agent:1"),
         (json!({ "family": "agent" }), "agent:1 agent:2"),
         (json!({ "familyPrefix": "ag", "revision": "LAST_REGISTERED" }), "agent:2 agent-x:1"),
         (json!({ "status": "DELETE_IN_PROGRESS" }), "logs:3"),

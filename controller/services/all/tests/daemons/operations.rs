@@ -1,7 +1,6 @@
 //! The requests and responses of daemons, without instances.
 
 use drydock_kit::SCHEMA_KEPT_DATA;
-use drydock_state::{Command, Settings};
 use drydock_world::text;
 use serde_json::{Value, json};
 
@@ -122,18 +121,13 @@ fn a_deleted_daemon_frees_its_name_and_leaves_no_documents() {
 }
 
 #[test]
-fn only_like_aws_refuses_malformed_reads() {
+fn malformed_reads_are_refused() {
     let mut site = Site::new();
     let reads = [
         ("ListDaemons", json!({ "clusterArn": "a b" }), "ServerException"),
         ("ListDaemonTaskDefinitions", json!({ "status": "ALL" }), INVALID),
         ("DescribeDaemonRevisions", json!({ "daemonRevisionArns": [arn("daemon-revision/default/a/1")] }), INVALID),
     ];
-    for (operation, request, _) in &reads {
-        site.call(operation, request.clone());
-    }
-    let settings = Settings { like_aws: true, ..*site.cloud.world.state.settings() };
-    site.cloud.world.apply(Command::PutSettings(settings));
     for (operation, request, exception) in reads {
         site.refuses(operation, request, exception);
     }

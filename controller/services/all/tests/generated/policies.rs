@@ -3,10 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use drydock_kit::Query;
-use drydock_kit::restrictions::standing;
 use drydock_policy::Grammar::{self, Identity, ImpliedResource, Key, Resource, Trust};
 use drydock_services::ALL;
-use drydock_state::{Command, Settings};
+use drydock_state::Command;
 use drydock_world::{Request, World, ask, done};
 use prost::Message as _;
 use prost_types::FileDescriptorSet;
@@ -143,42 +142,30 @@ fn example(operation: &str, fields: &str, policy: &str) -> (World, Value) {
     (world, request)
 }
 
-/// `refused`, `reported` or `accepted`.
-fn outcome(mut world: World, like_aws: bool, operation: &str, request: &Value) -> &'static str {
-    world.apply(Command::PutSettings(Settings { like_aws, ..*world.state.settings() }));
-    let query = |world: &World| standing(&Query::at(&world.state, &world.scope, world.now));
+fn is_accepted(mut world: World, operation: &str, request: &Value) -> bool {
     // STS answers outside the state, so only its restrictions can be asked here.
     if let Some(name) = operation.strip_prefix("sts:") {
         let request = Request::by_name(&ALL, "sts", name, request).unwrap();
-        return match drydock_requests::restrictions::judge(&Query::at(&world.state, &world.scope, world.now), &request)
-        {
-            Ok(records) if records.is_empty() => "accepted",
-            Ok(_) => "reported",
-            Err(_) => "refused",
-        };
+        return drydock_requests::restrictions::judge(
+            &Query::at(&world.state, &world.scope, world.now),
+            &request,
+            drydock_requests::restrictions::Sender::Client,
+        )
+        .is_ok();
     }
-    let earlier = query(&world);
-    match ask(&mut world, operation, request) {
-        Ok(_) if query(&world).iter().all(|record| earlier.contains(record)) => "accepted",
-        Ok(_) => "reported",
-        Err(_) => "refused",
-    }
+    // The example may come from the log of a release, and this write ends the upgrade.
+    world.apply(Command::PutSettings(*world.state.settings()));
+    ask(&mut world, operation, request).is_ok()
 }
 
 #[test]
-fn every_operation_refuses_or_reports_an_incorrect_policy_and_like_aws_refuses_it() {
+fn every_operation_refuses_an_incorrect_policy() {
     let mut failures = Vec::new();
     for &(operation, grammar, fields) in OPERATIONS {
         for (policy, is_correct) in cases(grammar) {
             let (world, request) = example(operation, fields, &policy);
-            let outcomes = [false, true].map(|like_aws| outcome(world.clone(), like_aws, operation, &request));
-            let is_expected = match outcomes {
-                ["accepted", "accepted"] => is_correct,
-                ["reported" | "refused", "refused"] => !is_correct,
-                _ => false,
-            };
-            if !is_expected {
-                failures.push(format!("{operation} {policy}: {outcomes:?}"));
+            if is_accepted(world, operation, &request) != is_correct {
+                failures.push(format!("{operation} {policy}"));
             }
         }
     }
@@ -186,41 +173,14 @@ fn every_operation_refuses_or_reports_an_incorrect_policy_and_like_aws_refuses_i
 }
 
 #[test]
-fn a_policy_that_a_release_has_accepted_is_stored_and_reported_until_it_is_corrected() {
-    for name in [
-        "iam:PutRolePolicy",
-        "s3:PutBucketPolicy",
-        "sqs:SetQueueAttributes",
-        "sns:SetTopicAttributes",
-        "ecr:SetRepositoryPolicy",
-        "kms:PutKeyPolicy",
-    ] {
-        let &(operation, grammar, fields) = OPERATIONS.iter().find(|(operation, ..)| *operation == name).unwrap();
-        let (mut world, request) = example(operation, fields, &document(grammar, r#"{"Effect": "Alow"}"#));
-        // The example may come from the log of a release that had no such records, and this write ends the upgrade.
-        world.apply(Command::PutSettings(Settings { like_aws: false, ..*world.state.settings() }));
-        let is_reported = |world: &World| {
-            let records = standing(&Query::at(&world.state, &world.scope, world.now));
-            records.iter().any(|record| record.message.contains("Alow"))
-        };
-        done(&mut world, operation, request);
-        assert!(is_reported(&world), "{operation}");
-        done(&mut world, operation, example(operation, fields, &document(grammar, "{}")).1);
-        assert!(!is_reported(&world), "{operation}");
-    }
-}
-
-#[test]
 fn a_public_principal_is_blocked_wherever_it_stands_in_its_list() {
     let world = &mut crate::world();
     let location = json!({ "LocationConstraint": world.scope.region });
     done(world, "s3:CreateBucket", json!({ "Bucket": "files", "CreateBucketConfiguration": location }));
-    for (names, expected) in
-        [(json!(["*", ROOT]), "refused"), (json!([ROOT, "*"]), "refused"), (json!([ROOT]), "accepted")]
-    {
+    for (names, expected) in [(json!(["*", ROOT]), false), (json!([ROOT, "*"]), false), (json!([ROOT]), true)] {
         let policy = document(Resource, &json!({ "Principal": { "AWS": names } }).to_string());
         let request = json!({ "Bucket": "files", "Policy": policy });
-        assert_eq!(outcome(world.clone(), true, "s3:PutBucketPolicy", &request), expected, "{names}");
+        assert_eq!(is_accepted(world.clone(), "s3:PutBucketPolicy", &request), expected, "{names}");
     }
 }
 

@@ -6,11 +6,8 @@ use std::collections::BTreeMap;
 
 use drydock_automation::metrics::Metrics;
 use drydock_leader::timers::Timers;
-use drydock_requests::entrance;
-use drydock_services::ALL;
 use drydock_state::containment::catch;
-use drydock_world::{Request, World, ask, ask_as_controller};
-use serde_json::Value;
+use drydock_world::{World, ask};
 
 use super::mutation::{Mutator, Shapes};
 use super::transcript::TRANSCRIPTS;
@@ -129,59 +126,4 @@ fn damaged_requests_harm_nothing() {
 #[ignore = "full"]
 fn many_damaged_requests_harm_nothing() {
     send_damaged_requests(2, 10, 5);
-}
-
-/// Copies of a value, each of which lacks one field or has one unknown word.
-fn with_one_gap(value: &Value) -> Vec<Value> {
-    match value {
-        Value::Object(fields) => fields
-            .iter()
-            .flat_map(|(name, field)| {
-                with_one_gap(field).into_iter().chain([Value::Null]).map(move |changed| {
-                    let mut copy = value.clone();
-                    copy[name] = changed;
-                    copy
-                })
-            })
-            .collect(),
-        Value::Array(items) => items.iter().take(1).flat_map(with_one_gap).map(|item| vec![item].into()).collect(),
-        Value::String(_) => vec!["unknown".into()],
-        _ => Vec::new(),
-    }
-}
-
-#[test]
-#[ignore = "full"]
-fn requests_that_only_grpc_tolerates_harm_nothing() {
-    let recorded = history::examples();
-    let examples: Vec<&Example> =
-        TRANSCRIPTS.values().flat_map(|transcript| &transcript.examples).chain(&recorded).collect();
-    let reads: BTreeMap<&str, &Example> =
-        examples.iter().filter(|example| is_read(example)).map(|example| (&*example.operation, *example)).collect();
-    let mut tried = std::collections::BTreeSet::new();
-    let mut failures = Vec::new();
-    let mut accepted = 0;
-    for example in examples.iter().filter(|example| example.request.to_string().len() < 4_096) {
-        let (package, operation) = example.operation.split_once(':').unwrap();
-        let reads: Vec<&Example> = reads.values().copied().filter(|read| read.operation.starts_with(package)).collect();
-        for fields in with_one_gap(&example.request) {
-            let Ok(request) = Request::by_name(&ALL, package, operation, &fields) else { continue };
-            let Err(misfit) = entrance::admit(&ALL, &request) else { continue };
-            let Some(request) = entrance::admit_loosely(&ALL, &request) else { continue };
-            if !tried.insert((&example.operation, misfit.message.clone())) {
-                continue;
-            }
-            let result = catch(|| {
-                let mut world = example.world.clone();
-                if ask_as_controller(&mut world, &example.operation, &request.fields().unwrap()).is_ok()
-                    && request.is_write()
-                {
-                    accepted += 1;
-                    follow_write(&mut world, &reads);
-                }
-            });
-            failures.extend(result.is_err().then(|| format!("{}: {misfit}", example.operation)));
-        }
-    }
-    assert!(failures.is_empty() && accepted > 50, "{accepted} of {} were accepted: {failures:#?}", tried.len());
 }

@@ -46,8 +46,7 @@ Resources:
   Absent: { Type: AWS::SQS::Queue, Condition: Never }
   Queue: { Type: AWS::SQS::Queue, DependsOn: Absent }";
     let mut request = Cloud::request("shop", template, &[]);
-    assert_eq!(cloud(false).run("CreateStack", request.clone())["StackStatus"], "CREATE_COMPLETE");
-    let for_aws_clients = cloud(true).ask("CreateStack", request.clone()).unwrap_err();
+    let for_aws_clients = cloud(false).ask("CreateStack", request.clone()).unwrap_err();
     assert!(for_aws_clients.ends_with("in the Resources block of the template"), "{for_aws_clients}");
     request[drydock_cloudformation::FILES] = serde_json::json!({});
     let refusal = cloud(true).ask("CreateStack", request).unwrap_err();

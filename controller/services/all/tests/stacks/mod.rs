@@ -45,6 +45,13 @@ impl Cloud {
         Self { world: cluster::with_two_instances(), kills_leaders: false }
     }
 
+    /// The refusal of a new stack, as Drydock's own command gets it.
+    fn explained_refusal(&mut self, body: &str) -> String {
+        let mut request = Self::request("shop", body, &[]);
+        request[drydock_cloudformation::FILES] = json!({});
+        self.ask("CreateStack", request).unwrap_err()
+    }
+
     fn ask(&mut self, operation: &str, request: Value) -> Result<Value, String> {
         drydock_world::ask(&mut self.world, &format!("cloudformation:{operation}"), &request)
     }

@@ -81,7 +81,7 @@ fn the_setting_skips_a_link_to_a_placeholder_but_neither_a_guard_nor_a_misspelli
         [("ElastiCache::UserGroup", "controls access"), ("ECS::Servce", "Did you mean AWS::ECS::Service?")]
     {
         let body = format!("Resources: {{ It: {{ Type: 'AWS::{type_name}' }} }}");
-        let refusal = cloud.ask("CreateStack", Cloud::request("app", &body, &[])).unwrap_err();
+        let refusal = cloud.explained_refusal(&body);
         assert!(refusal.contains(reason), "{refusal}");
     }
     let body = "Resources:
@@ -93,11 +93,11 @@ fn the_setting_skips_a_link_to_a_placeholder_but_neither_a_guard_nor_a_misspelli
 }
 
 #[test]
-fn an_unknown_property_fails_only_if_it_is_misspelled_and_the_cluster_is_like_aws() {
+fn an_unknown_property_fails_only_if_it_is_misspelled() {
     for (like_aws, property, status, note) in [
         (true, "Teleport", "CREATE_COMPLETE", "ContainerDefinitions.0.Teleport is either wrong or newer"),
         (true, "HostName", "CREATE_COMPLETE", "as Hostname"),
-        (false, "Hostnam", "CREATE_COMPLETE", "Did you mean Hostname?"),
+        (false, "Hostnam", "ROLLBACK_COMPLETE", "Did you mean Hostname?"),
         (true, "Hostnam", "ROLLBACK_COMPLETE", "Did you mean Hostname?"),
     ] {
         let mut cloud = cloud_with(Settings { like_aws, ..Settings::default() });

@@ -1,8 +1,5 @@
 //! Behaviour that was recorded on AWS.
 
-use drydock_kit::Query;
-use drydock_kit::restrictions::standing;
-use drydock_state::{Command, Settings};
 use drydock_world::done;
 use serde_json::{Value, json};
 
@@ -176,7 +173,7 @@ fn new_rollback_settings_are_an_update_and_the_extensions_give_a_processed_templ
 }
 
 #[test]
-fn wrong_options_are_findings_unless_like_aws_refuses_them() {
+fn wrong_options_are_refused() {
     let trust = json!({ "Statement": [{ "Effect": "Allow", "Action": "sts:AssumeRole", "Principal": { "Service": "ecs.amazonaws.com" } }] });
     for (field, value, message) in [
         ("StackPolicyBody", denial("ann"), "Invalid stack policy"),
@@ -193,13 +190,7 @@ fn wrong_options_are_findings_unless_like_aws_refuses_them() {
             "iam:CreateRole",
             json!({ "RoleName": "other", "AssumeRolePolicyDocument": trust.to_string() }),
         );
-        let records = |cloud: &Cloud| standing(&Query::new(&cloud.world.state, &cloud.world.scope));
         let request = with(queue("1"), field, value);
-        assert_eq!(cloud.run("CreateStack", request.clone())["StackStatus"], "CREATE_COMPLETE");
-        assert!(records(&cloud)[0].message.ends_with(message));
-        cloud.run("DeleteStack", app());
-        assert!(records(&cloud).is_empty());
-        cloud.world.apply(Command::PutSettings(Settings { like_aws: true, ..Settings::default() }));
         assert!(cloud.ask("CreateStack", request).unwrap_err().ends_with(message));
     }
 }

@@ -151,7 +151,7 @@ fn a_mistake_names_its_line() {
         (SITE, "", "", "not a valid S3 Uri", "Greeter:"),
     ] {
         let body = body.replacen(right, wrong, 1);
-        let error = Cloud::new().ask("CreateStack", Cloud::request("shop", &body, &[])).unwrap_err();
+        let error = Cloud::new().explained_refusal(&body);
         let line = body[..body.find(place).unwrap()].lines().count();
         assert!(error.contains(words) && error.contains(&format!("(line {line})")), "{line}: {error}");
     }
@@ -163,7 +163,7 @@ fn types_that_are_not_expanded_are_refused_by_name() {
 Resources:
   Graph: { Type: AWS::Serverless::GraphQLApi }
   Public: { Type: AWS::Serverless::Application, Properties: { Location: { ApplicationId: a, SemanticVersion: 1.0.0 } } }";
-    let error = Cloud::new().ask("CreateStack", Cloud::request("shop", body, &[])).unwrap_err();
+    let error = Cloud::new().explained_refusal(body);
     assert!(error.contains("GraphQLApi (Graph)") && error.contains("Application Repository (Public)"), "{error}");
 }
 

@@ -90,7 +90,7 @@ fn a_wrong_template_is_refused_with_its_line_before_anything_is_created() {
     let mut cloud = Cloud::new();
     let entries = cloud.world.log.len();
     for (more, text, line) in cases {
-        let refusal = cloud.ask("CreateStack", Cloud::request("s", &format!("{queue}{more}"), &[])).unwrap_err();
+        let refusal = cloud.explained_refusal(&format!("{queue}{more}"));
         assert!(
             refusal.starts_with("ValidationError")
                 && refusal.contains(text)

@@ -1,30 +1,17 @@
 //! The routes that AWS refuses, but that releases accepted.
 
-use std::collections::BTreeSet;
-
 use drydock_kit::Origin::Aws;
 use drydock_kit::resources::text;
 use drydock_kit::table::{Record, Records, rows};
-use drydock_kit::{AwsError, Concern, Query, Restriction, refused};
+use drydock_kit::{AwsError, Query, Restriction, refused};
 use serde_json::Value;
 
 use super::{ROUTE, TABLE};
 use crate::under;
 
 /// Two routes that differ only in the names of their variables.
-pub(crate) static VARIABLES: Restriction = Restriction {
-    name: "apigateway-route-variables",
-    operations: &["apigatewayv2:CreateRoute", "apigatewayv2:UpdateRoute"],
-    resource_type: "AWS::ApiGatewayV2::Api",
-    // A correct route elsewhere in the API corrects nothing.
-    resource: |query, request| judge(query, request).err().map(|_| text(&request["ApiId"])),
-    judge,
-    concerns: Concern::Setting,
-    stands: |query, api| {
-        let mut shapes = BTreeSet::new();
-        routes(query, api).iter().any(|route| !shapes.insert(shape(rows::text(&route.members, "RouteKey"))))
-    },
-};
+pub(crate) static VARIABLES: Restriction =
+    Restriction::new(&["apigatewayv2:CreateRoute", "apigatewayv2:UpdateRoute"], judge);
 
 fn routes(query: &Query<'_>, api: &str) -> Vec<Record> {
     under(&Records::new(&TABLE, query.state, query.scope), ROUTE, api)

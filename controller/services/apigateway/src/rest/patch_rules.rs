@@ -4,10 +4,10 @@ use drydock_kit::Origin::{self, Aws};
 use drydock_kit::resources::text;
 use drydock_kit::table::Members;
 use drydock_kit::table::rows::{items, set};
-use drydock_kit::{AwsError, Concern, Query, Restriction, refused};
+use drydock_kit::{AwsError, Query, Restriction, refused};
 use serde_json::{Value, json};
 
-use super::restrictions::{ENDPOINT_TYPES, ONLY_DUALSTACK, api_exists, check_compression};
+use super::restrictions::{ENDPOINT_TYPES, ONLY_DUALSTACK, check_compression};
 use super::{DOCUMENTATION_PART, METHOD, METHOD_RESPONSE, MODEL, VALIDATOR, absence, view};
 use crate::publishing::{API, STAGE};
 use crate::{MISSING, field, invalid, patches, refuse_any};
@@ -18,20 +18,15 @@ const LENIENT_SWITCHES: [&str; 3] = ["/apiKeyRequired", "/validateRequestBody", 
 const ADDRESS_TYPE: &str = "/endpointConfiguration/ipAddressType";
 
 /// The patches that releases accepted.
-pub(crate) static PATCHES: Restriction = Restriction {
-    name: "apigateway-patches",
-    operations: &[
+pub(crate) static PATCHES: Restriction = Restriction::new(
+    &[
         "apigateway:UpdateMethod",
         "apigateway:UpdateMethodResponse",
         "apigateway:UpdateRestApi",
         "apigateway:UpdateStage",
     ],
-    resource_type: "AWS::ApiGateway::RestApi",
-    resource: |_, request| request["restApiId"].as_str().map(str::to_owned),
-    judge: |query, request| judge(query, &set(request.clone())),
-    concerns: Concern::Request,
-    stands: api_exists,
-};
+    |query, request| judge(query, &set(request.clone())),
+);
 
 struct Patch<'a> {
     op: &'a str,

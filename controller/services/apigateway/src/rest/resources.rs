@@ -4,36 +4,19 @@ use drydock_kit::Origin::Aws;
 use drydock_kit::resources;
 use drydock_kit::table::rows::{items, set, text};
 use drydock_kit::table::{Decided, Members, Records};
-use drydock_kit::{AwsError, Concern, Query, Restriction, refused};
+use drydock_kit::{AwsError, Query, Restriction, refused};
 use serde_json::json;
 
 use super::{RESOURCE, methods, patch_rules, view};
 use crate::{backends, find, invalid, refuse_any, under};
 
 /// Releases accepted a variable beside a greedy variable.
-pub(crate) static SIBLINGS: Restriction = Restriction {
-    name: "apigateway-variable-siblings",
-    operations: &["apigateway:CreateResource"],
-    resource_type: "AWS::ApiGateway::RestApi",
-    // A correct resource elsewhere in the API corrects nothing.
-    resource: |query, request| {
-        check_variable(&view(query), request.as_object()?).err().map(|_| resources::text(&request["restApiId"]))
-    },
-    judge: |query, request| check_variable(&view(query), &set(request.clone())),
-    concerns: Concern::Setting,
-    stands: has_variable_siblings,
-};
+pub(crate) static SIBLINGS: Restriction = Restriction::new(&["apigateway:CreateResource"], |query, request| {
+    check_variable(&view(query), &set(request.clone()))
+});
 
 fn is_variable(resource: &Members) -> bool {
     text(resource, "pathPart").starts_with('{')
-}
-
-fn has_variable_siblings(query: &Query<'_>, api: &str) -> bool {
-    let mut parents = std::collections::BTreeSet::new();
-    let resources = under(&view(query), RESOURCE, api);
-    resources.iter().any(|resource| {
-        is_variable(&resource.members) && !parents.insert(text(&resource.members, "parentId").to_owned())
-    })
 }
 
 fn siblings(records: &Records<'_>, resource: &Members) -> Vec<Members> {

@@ -4,83 +4,31 @@ use std::collections::BTreeSet;
 
 use drydock_kit::Origin::Aws;
 use drydock_kit::resources::{entries, items, text};
-use drydock_kit::table::rows::{self, set};
-use drydock_kit::{AwsError, Concern, Query, Restriction, Violations};
+use drydock_kit::table::rows::set;
+use drydock_kit::{AwsError, Query, Restriction, Violations};
 use serde_json::{Value, json};
 
-use super::{LINK, METHOD, OF_METHOD, RESOURCE, models, view};
-use crate::publishing::API;
+use super::{RESOURCE, models, view};
 use crate::{find, invalid, refuse_any};
 
 pub(super) const ENDPOINT_TYPES: [&str; 3] = ["PRIVATE", "EDGE", "REGIONAL"];
 pub(super) const ONLY_DUALSTACK: &str = "Only dualstack ipAddressType is supported for Private APIs.";
 const COMPRESSION_BYTES_MAX: u32 = 10_485_760;
 
-pub(crate) static NEW_API: Restriction = Restriction {
-    name: "apigateway-api",
-    operations: &["apigateway:CreateRestApi"],
-    resource_type: "AWS::ApiGateway::RestApi",
-    resource: |_, request| Some(text(&request["name"])),
-    judge: judge_api,
-    concerns: Concern::Request,
-    stands: |query, name| has_named(query, API, name),
-};
+pub(crate) static NEW_API: Restriction = Restriction::new(&["apigateway:CreateRestApi"], judge_api);
 
-pub(crate) static METHODS: Restriction = Restriction {
-    name: "apigateway-method",
-    operations: &["apigateway:PutMethod"],
-    resource_type: "AWS::ApiGateway::Method",
-    resource: |_, request| Some(method_id(request)),
-    judge: judge_method,
-    concerns: Concern::Setting,
-    stands: |query, id| stored_method(query, id).is_some_and(|method| judge_method(query, &method).is_err()),
-};
+pub(crate) static METHODS: Restriction = Restriction::new(&["apigateway:PutMethod"], judge_method);
 
-pub(crate) static TEMPLATES: Restriction = Restriction {
-    name: "apigateway-content-type",
-    operations: &["apigateway:PutIntegrationResponse"],
-    resource_type: "AWS::ApiGateway::Method",
-    resource: |_, request| Some(method_id(request)),
-    judge: |_, request| match entries(&request["responseTemplates"])
-        .find(|(content_type, _)| !content_type.contains('/'))
-    {
+pub(crate) static TEMPLATES: Restriction = Restriction::new(&["apigateway:PutIntegrationResponse"], |_, request| {
+    match entries(&request["responseTemplates"]).find(|(content_type, _)| !content_type.contains('/')) {
         Some((content_type, _)) => {
             Err(invalid(Aws, validation_result(&format!("Invalid content type specified: {content_type}"))))
         }
         None => Ok(()),
-    },
-    concerns: Concern::Request,
-    stands: |query, id| stored_method(query, id).is_some(),
-};
+    }
+});
 
-pub(crate) static NEW_LINK: Restriction = Restriction {
-    name: "apigateway-vpc-link",
-    operations: &["apigateway:CreateVpcLink"],
-    resource_type: "AWS::ApiGateway::VpcLink",
-    resource: |_, request| Some(text(&request["name"])),
-    judge: judge_link,
-    concerns: Concern::Setting,
-    stands: |query, name| has_named(query, LINK, name),
-};
-
-pub(super) fn api_exists(query: &Query<'_>, id: &str) -> bool {
-    find(&view(query), API, json!({ "restApiId": id })).is_ok()
-}
-
-fn has_named(query: &Query<'_>, kind: &str, name: &str) -> bool {
-    let records = view(query);
-    records.all(records.kind(kind)).iter().any(|record| rows::text(&record.members, "name") == name)
-}
-
-/// The id that a method has in a stack.
-fn method_id(request: &Value) -> String {
-    OF_METHOD.iter().rev().map(|field| text(&request[*field])).collect::<Vec<_>>().join("|")
-}
-
-fn stored_method(query: &Query<'_>, id: &str) -> Option<Value> {
-    let key: Value = OF_METHOD.iter().rev().copied().zip(id.split('|')).collect();
-    find(&view(query), METHOD, key).ok().map(Value::Object)
-}
+pub(crate) static NEW_LINK: Restriction = Restriction::new(&["apigateway:CreateVpcLink"], judge_link);
 
 fn validation_result(error: &str) -> String {
     format!("Validation Result: warnings : [], errors : [{error:.300}]")

@@ -12,13 +12,13 @@ pub(crate) use alarms::{
 };
 use drydock_kit::Origin::{Aws, Gap};
 use drydock_kit::table::{By, Does, Endpoint, Kind, Members, Operation, Pages, Records, Table, Tagging};
-use drydock_kit::{AwsError, Concern, Protocol, Restriction, SCHEMA_KEPT_DATA, refused};
+use drydock_kit::{AwsError, Protocol, Restriction, SCHEMA_KEPT_DATA, refused};
 use drydock_model::error::ExceptionName;
 pub(crate) use evaluation::Condition;
 use serde_json::{Value, json};
 pub(crate) use transition::{TRANSITION, is_supported, take_transition};
 
-use crate::resource::{self, Fields as _};
+use crate::resource::Fields as _;
 
 const ALARM: &str = "alarm";
 const DETECTOR: &str = detectors::KIND.name;
@@ -133,21 +133,13 @@ pub(crate) static TABLE: Table = Table {
     limit: "LimitExceededFault",
 };
 
-pub(crate) static DASHBOARD_NAME: Restriction = Restriction {
-    name: "cloudwatch-dashboard-name",
-    operations: &["cloudwatch:PutDashboard"],
-    resource_type: "AWS::CloudWatch::Dashboard",
-    resource: |_, request| request["DashboardName"].as_str().map(str::to_owned),
-    judge: |_, request| {
-        let is_valid =
-            request.text("DashboardName").bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte));
-        let text = "The value for field DashboardName contains invalid characters. It can only contain alphanumerics, dash (-) and \
+pub(crate) static DASHBOARD_NAME: Restriction = Restriction::new(&["cloudwatch:PutDashboard"], |_, request| {
+    let is_valid =
+        request.text("DashboardName").bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte));
+    let text = "The value for field DashboardName contains invalid characters. It can only contain alphanumerics, dash (-) and \
                     underscore (_).\n";
-        if is_valid { Ok(()) } else { Err(refused(Aws, "InvalidParameterValueException", text)) }
-    },
-    concerns: Concern::Setting,
-    stands: |query, name| resource::load(query.state, query.scope, &format!("cloudwatch/{DASHBOARD}/{name}")).is_some(),
-};
+    if is_valid { Ok(()) } else { Err(refused(Aws, "InvalidParameterValueException", text)) }
+});
 
 /// A dashboard's body is JSON, kept as it came.
 fn with_size(_: &Records<'_>, members: &mut Members) -> Result<(), AwsError> {

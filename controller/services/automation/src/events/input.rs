@@ -94,7 +94,7 @@ pub(super) fn for_target(target: &Value, event: &Value, rule_arn: &str, apply: &
             .map_or_else(|| "{}".to_owned(), |part| part.to_string()));
     }
     let template = transformer.text("InputTemplate");
-    let is_strict = apply.state.settings().like_aws && template.trim_start().starts_with('{');
+    let is_strict = drydock_kit::fidelity::has_aws_results(apply.state) && template.trim_start().starts_with('{');
     // In this one variable, AWS spells the type differently.
     let respelled = |(name, value): (String, Value)| match name.as_str() {
         "detail-type" if apply.schema >= SCHEMA_KEPT_DATA => ("detailType".to_owned(), value),

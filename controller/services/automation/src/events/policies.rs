@@ -1,7 +1,7 @@
 //! The policies of event buses. They usually let other accounts send events, and a cluster has only one account.
 
 use drydock_kit::Origin::{self, Aws};
-use drydock_kit::policies::{Grammar, PolicyRule, read_policy, text_at};
+use drydock_kit::policies::{Grammar, PolicyRule, text_at};
 use drydock_kit::table::rows::set;
 use drydock_kit::table::{Change, Decided, Kind, Members, Records, typed};
 use drydock_kit::{AwsError, Restriction, policy_restriction, refused};
@@ -28,16 +28,12 @@ pub(super) const KIND: Kind = Kind {
 };
 
 pub(crate) static BUS_POLICY: Restriction = policy_restriction!(PolicyRule {
-    name: "events-bus-policy",
     operations: &["events:PutPermission"],
-    resource_type: "AWS::Events::EventBus",
     grammar: Grammar::ImpliedResource,
     policy: |request| {
         let of_stack = || request.get(STATEMENT).map(|statement| document(std::slice::from_ref(statement)));
         text_at(request, &["/Policy"]).or_else(of_stack)
     },
-    resource: |_, request| Some(request["EventBusName"].as_str().unwrap_or("default").to_owned()),
-    stored: Some(|query, name| read_policy(query, "events:DescribeEventBus", &json!({ "Name": name }), "/Policy")),
     refusal: |flaw| refused(Aws, "ValidationException", flaw.to_string()),
 });
 

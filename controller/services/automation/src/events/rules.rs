@@ -4,7 +4,7 @@ use drydock_kit::Origin::{self, Aws, Gap};
 use drydock_kit::pattern::Pattern;
 use drydock_kit::table::rows::set;
 use drydock_kit::table::{Answered, Changed, Members, Record, Records, reads};
-use drydock_kit::{Apply, AwsError, Concern, Leader, Query, Restriction, SCHEMA_KEPT_DATA, Violations, refused};
+use drydock_kit::{Apply, AwsError, Leader, Query, Restriction, SCHEMA_KEPT_DATA, Violations, refused};
 use serde_json::{Value, json};
 
 use super::{BUS, DEFAULT_BUS, RULE, diagnosis, last, policies, targets};
@@ -21,24 +21,14 @@ const TARGETS_MAX: usize = 5;
 /// Characters of a pattern. More are refused.
 const PATTERN_CHARS_MAX: usize = 4_096;
 
-pub(crate) static PATTERN: Restriction = Restriction {
-    name: "events-pattern",
-    operations: &["events:PutRule", "events:TestEventPattern"],
-    resource_type: "AWS::Events::Rule",
-    resource: |_, request| Some(request["Name"].as_str().unwrap_or("(tested pattern)").to_owned()),
-    judge: |_, request| explain(request.text("EventPattern")).map_or(Ok(()), Err),
-    concerns: Concern::Request,
-    stands: |_, _| true,
-};
-pub(crate) static MISSING_BUS: Restriction = Restriction {
-    name: "events-missing-bus",
-    operations: &["events:ListArchives", "events:ListRules"],
-    resource_type: "AWS::Events::EventBus",
-    resource: |_, request| listed_bus(request).map(bus_in),
-    judge: |query, request| listed_bus(request).map_or(Ok(()), |bus| find_bus(query, bus)),
-    concerns: Concern::Request,
-    stands: |query, name| find_bus(query, &name.into()).is_err(),
-};
+pub(crate) static PATTERN: Restriction =
+    Restriction::new(&["events:PutRule", "events:TestEventPattern"], |_, request| {
+        explain(request.text("EventPattern")).map_or(Ok(()), Err)
+    });
+pub(crate) static MISSING_BUS: Restriction =
+    Restriction::new(&["events:ListArchives", "events:ListRules"], |query, request| {
+        listed_bus(request).map_or(Ok(()), |bus| find_bus(query, bus))
+    });
 
 fn listed_bus(request: &Value) -> Option<&Value> {
     request.get("EventBusName").or(request.get("EventSourceArn"))

@@ -1,7 +1,7 @@
 //! The requests about scaling that only AWS refuses.
 
 use drydock_kit::Origin::Aws;
-use drydock_kit::{AwsError, Query, Restriction, refused};
+use drydock_kit::{AwsError, Restriction, refused};
 use serde_json::Value;
 
 use super::TABLE;
@@ -15,52 +15,33 @@ const FILTER_ENTRIES_MAX: usize = 50;
 const LISTS: [(&str, &str); 3] =
     [("ResourceIds", "resourceIds"), ("PolicyNames", "policyNames"), ("ScheduledActionNames", "scheduledActionNames")];
 
-const OF_TARGET: Restriction =
-    Restriction { resource_type: "AWS::ApplicationAutoScaling::ScalableTarget", ..Restriction::OF_SHELL };
-
-pub(crate) static FILTERS: Restriction = Restriction {
-    name: "scaling-filters",
-    operations: &[
+pub(crate) static FILTERS: Restriction = Restriction::new(
+    &[
         "application-autoscaling:DescribeScalingActivities",
         "application-autoscaling:DescribeScalingPolicies",
         "application-autoscaling:DescribeScheduledActions",
     ],
-    resource: namespace,
-    judge: |_, request| judge_filters(request, request.has("ResourceId"), "a resource ID"),
-    ..OF_TARGET
-};
+    |_, request| judge_filters(request, request.has("ResourceId"), "a resource ID"),
+);
 
-pub(crate) static TARGET_FILTERS: Restriction = Restriction {
-    name: "scaling-target-filters",
-    operations: &["application-autoscaling:DescribeScalableTargets"],
-    resource: namespace,
-    judge: |_, request| judge_filters(request, !request.list("ResourceIds").is_empty(), "resource IDs"),
-    ..OF_TARGET
-};
+pub(crate) static TARGET_FILTERS: Restriction =
+    Restriction::new(&["application-autoscaling:DescribeScalableTargets"], |_, request| {
+        judge_filters(request, !request.list("ResourceIds").is_empty(), "resource IDs")
+    });
 
-pub(crate) static SYSTEM_TAGS: Restriction = Restriction {
-    name: "scaling-system-tags",
-    operations: &[
+pub(crate) static SYSTEM_TAGS: Restriction = Restriction::new(
+    &[
         "application-autoscaling:RegisterScalableTarget",
         "application-autoscaling:TagResource",
         "application-autoscaling:UntagResource",
     ],
-    resource: |_, request| request["ResourceARN"].as_str().or(request["ResourceId"].as_str()).map(str::to_owned),
-    judge: |_, request| judge_tags(request),
-    ..OF_TARGET
-};
+    |_, request| judge_tags(request),
+);
 
-pub(crate) static ZONE_SPELLING: Restriction = Restriction {
-    name: "scaling-time-zone",
-    operations: &["application-autoscaling:PutScheduledAction"],
-    resource: |_, request| request["ResourceId"].as_str().map(str::to_owned),
-    judge: |_, request| judge_zone(request.text("Timezone")),
-    ..OF_TARGET
-};
-
-fn namespace(_: &Query<'_>, request: &Value) -> Option<String> {
-    request["ServiceNamespace"].as_str().map(str::to_owned)
-}
+pub(crate) static ZONE_SPELLING: Restriction =
+    Restriction::new(&["application-autoscaling:PutScheduledAction"], |_, request| {
+        judge_zone(request.text("Timezone"))
+    });
 
 fn judge_filters(request: &Value, has_resource: bool, resource: &str) -> Result<(), AwsError> {
     if let Some((list, spelling)) = LISTS.into_iter().find(|(list, _)| request.list(list).len() > FILTER_ENTRIES_MAX) {

@@ -22,20 +22,19 @@ const INSTANCES: Source =
 
 const ROWS: &[Row] = &[
     on("TagResource UntagResource ListTagsForResource", &[Custom(tagged)]),
-    on("RegisterTaskDefinition", &[Custom(new_definition)]).formerly(DEFINITIONS),
+    on("RegisterTaskDefinition", &[Custom(new_definition)]),
     on("RunTask StartTask DeregisterTaskDefinition DeleteTaskDefinitions", DEFINITIONS),
     on("DescribeTasks StopTask ExecuteCommand *TaskProtection", &[TASKS]),
     on("CreateExpressGatewayService", &[Custom(new_express_service)]),
     on("*Service DescribeServices ListServiceDeployments UpdateServicePrimaryTaskSet", &[SERVICES]),
     on("*ServiceDeployment*", &[Names("", "serviceDeploymentArn serviceDeploymentArns")]),
     on("DescribeServiceRevisions", &[Names("", "serviceRevisionArns")]),
-    on("*TaskSet*", &[Custom(task_sets)]).formerly(&[SERVICES]),
+    on("*TaskSet*", &[Custom(task_sets)]),
     on("ListTasks", &[Custom(listed_instance)]),
     on(
         "ListAttributes ListContainerInstances RegisterContainerInstance DeregisterContainerInstance Submit*",
         &[Custom(|request| vec![request.arn("cluster/", cluster(request))])],
-    )
-    .formerly(&[TASKS, INSTANCES]),
+    ),
     on("*Attributes", &[Custom(|request| in_cluster(request, "container-instance", "attributes.targetId"))]),
     on("*ContainerInstances* UpdateContainerAgent", &[INSTANCES]),
     on("*Gateway*", &[Names("gateway/", "name names gateway gatewayRouteArn")]),
@@ -43,7 +42,7 @@ const ROWS: &[Row] = &[
     on("*DaemonTaskDefinition", &[Custom(daemon_definitions)]),
     on("*Daemon *DaemonDeployments DescribeDaemonRevisions", &[Custom(daemons)]),
     on("List* *AccountSetting* DescribeTaskDefinition", &[]),
-    on("DiscoverPollEndpoint", &[]).formerly(&[INSTANCES]),
+    on("DiscoverPollEndpoint", &[]),
     on("*Cluster*", &[Names("cluster/", "cluster clusterName clusters")]),
     on("*CapacityProvider*", &[Names("capacity-provider/", "name capacityProvider capacityProviders")]),
 ];
@@ -83,10 +82,9 @@ fn add_cluster(request: &ApiRequest<'_>, permission: &mut Permission) {
     permission.cluster = Some(arn);
 }
 
-/// ECS tags a capacity provider's Auto Scaling group with the caller's rights. No release has asked for that permission, so only
-/// `like_aws` does.
+/// ECS tags a capacity provider's Auto Scaling group with the caller's rights.
 fn tag_group(request: &ApiRequest<'_>) -> Vec<Permission> {
-    if request.operation != "CreateCapacityProvider" || !request.state.settings().like_aws {
+    if request.operation != "CreateCapacityProvider" {
         return Vec::new();
     }
     let to_tag = |group: &str| {

@@ -15,11 +15,11 @@ const ROWS: &[Row] = &[
     on("*Parameter*", PARAMETERS),
     on("StartSession", &[Custom(task)]),
     on("TerminateSession", &[Names("session/", "SessionId")]),
-    on("*Document*", &[DOCUMENT]).formerly(PARAMETERS),
-    on("CreateAssociation", &[New("association/"), DOCUMENT]).formerly(PARAMETERS),
-    on("UpdateAssociation", &[Names("association/", "AssociationId"), DOCUMENT]).formerly(PARAMETERS),
-    on("DeleteAssociation DescribeAssociation", &[Names("association/", "AssociationId")]).formerly(PARAMETERS),
-    on("*Tags*Resource", &[Custom(tagged)]).formerly(PARAMETERS),
+    on("*Document*", &[DOCUMENT]),
+    on("CreateAssociation", &[New("association/"), DOCUMENT]),
+    on("UpdateAssociation", &[Names("association/", "AssociationId"), DOCUMENT]),
+    on("DeleteAssociation DescribeAssociation", &[Names("association/", "AssociationId")]),
+    on("*Tags*Resource", &[Custom(tagged)]),
 ];
 
 /// Without the version or label after the name.

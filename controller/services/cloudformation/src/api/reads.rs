@@ -231,7 +231,7 @@ pub(super) fn template(records: &Records<'_>, given: &Members) -> Answered {
 
 /// GetTemplateSummary and ValidateTemplate.
 pub(super) fn summary(records: &Records<'_>, given: &Members) -> Answered {
-    summarize(records, given).map_err(|error| prepare::worded(records.state, given.contains_key(FILES), error))
+    summarize(records, given).map_err(|error| prepare::worded(given.contains_key(FILES), error))
 }
 
 fn summarize(records: &Records<'_>, given: &Members) -> Answered {

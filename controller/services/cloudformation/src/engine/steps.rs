@@ -261,7 +261,8 @@ impl Round<'_> {
         }
         let fitted = self.values().properties(planned, items(&self.summary["Tags"]));
         // A misspelling is also the better explanation for a required property that is missing.
-        let is_strict = fitted.is_err() || (self.query.state.settings().like_aws && self.stack.status != REVERTING);
+        let is_strict = fitted.is_err()
+            || (drydock_kit::fidelity::has_aws_results(self.query.state) && self.stack.status != REVERTING);
         if is_strict && let Some(problem) = planned.misspelling() {
             return Err(self.located(&problem));
         }

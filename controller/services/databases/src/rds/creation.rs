@@ -3,7 +3,7 @@
 
 use drydock_kit::table::Members;
 use drydock_kit::table::template::text;
-use drydock_kit::{AwsError, Concern, Query, Restriction};
+use drydock_kit::{AwsError, Restriction};
 use serde_json::Value;
 
 use super::{OF_CLUSTER, OF_INSTANCE, Owner, credentials};
@@ -11,34 +11,13 @@ use crate::engines::Engine;
 use crate::resource::check_identifier;
 
 pub(crate) const RESTRICTIONS: &[&Restriction] = &[
-    &Restriction {
-        name: "rds-new-instance",
-        operations: &["rds:CreateDBInstance"],
-        resource_type: "AWS::RDS::DBInstance",
-        resource: |_, request| identifier(&OF_INSTANCE, request),
-        judge: |_, request| request.as_object().map_or(Ok(()), |fields| judge(&OF_INSTANCE, fields)),
-        concerns: Concern::Setting,
-        stands: |query, id| exists(&OF_INSTANCE, query, id),
-    },
-    &Restriction {
-        name: "rds-new-cluster",
-        operations: &["rds:CreateDBCluster"],
-        resource_type: "AWS::RDS::DBCluster",
-        resource: |_, request| identifier(&OF_CLUSTER, request),
-        judge: |_, request| request.as_object().map_or(Ok(()), |fields| judge(&OF_CLUSTER, fields)),
-        concerns: Concern::Setting,
-        stands: |query, id| exists(&OF_CLUSTER, query, id),
-    },
+    &Restriction::new(&["rds:CreateDBInstance"], |_, request| {
+        request.as_object().map_or(Ok(()), |fields| judge(&OF_INSTANCE, fields))
+    }),
+    &Restriction::new(&["rds:CreateDBCluster"], |_, request| {
+        request.as_object().map_or(Ok(()), |fields| judge(&OF_CLUSTER, fields))
+    }),
 ];
-
-fn identifier(owner: &Owner, request: &Value) -> Option<String> {
-    request[owner.resource.id].as_str().map(str::to_lowercase)
-}
-
-fn exists(owner: &Owner, query: &Query<'_>, id: &str) -> bool {
-    let named = Members::from_iter([(owner.resource.id.to_owned(), id.into())]);
-    owner.resource.get(query.state, query.scope, &named).is_ok()
-}
 
 fn judge(owner: &Owner, fields: &Members) -> Result<(), AwsError> {
     check_identifier(owner.resource.id, text(fields, owner.resource.id), 63)?;

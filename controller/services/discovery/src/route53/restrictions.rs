@@ -5,68 +5,40 @@ use std::collections::{BTreeMap, BTreeSet};
 use drydock_kit::Origin::Aws;
 use drydock_kit::resources::{items, text};
 use drydock_kit::table::Records;
-use drydock_kit::{AwsError, Concern, Query, Restriction, refused};
+use drydock_kit::{AwsError, Query, Restriction, refused};
 use serde_json::Value;
 
 use super::{RECORD, TABLE, ZONE, global, whole};
 use crate::last;
 
-pub(crate) static VPC_ID: Restriction = Restriction {
-    name: "route53-vpc-id",
-    operations: &["route53:CreateHostedZone"],
-    resource_type: "AWS::Route53::HostedZone",
-    resource: |_, request| request.get("VPC").and(request["Name"].as_str()).map(whole),
-    judge: |_, request| {
-        if is_malformed(&request["VPC"]) { Err(refused(Aws, "InvalidVPCId", "The VPC ID is invalid.")) } else { Ok(()) }
-    },
-    concerns: Concern::Setting,
-    stands: |query, name| {
-        zones(query).any(|zone| zone["Name"] == name && items(&zone["VPCs"]).iter().any(is_malformed))
-    },
-};
+pub(crate) static VPC_ID: Restriction = Restriction::new(&["route53:CreateHostedZone"], |_, request| {
+    if is_malformed(&request["VPC"]) { Err(refused(Aws, "InvalidVPCId", "The VPC ID is invalid.")) } else { Ok(()) }
+})
+.only_if(|_, request| request.get("VPC").is_some());
 
-pub(crate) static RECORD_SETS: Restriction = Restriction {
-    name: "route53-record-sets",
-    operations: &["route53:ChangeResourceRecordSets"],
-    resource_type: "AWS::Route53::RecordSet",
-    resource: |query, request| first_mistake(query, request).map(|(name, _)| name),
-    judge: |query, request| first_mistake(query, request).map_or(Ok(()), |(_, error)| Err(error)),
-    concerns: Concern::Setting,
-    stands: |query, name| {
-        let name = whole(name);
-        zones(query).any(|zone| mistake(&zone, &name, &stored_sets(query, &zone, &name)).is_some())
-    },
-};
+pub(crate) static RECORD_SETS: Restriction =
+    Restriction::new(&["route53:ChangeResourceRecordSets"], |query, request| {
+        first_mistake(query, request).map_or(Ok(()), |(_, error)| Err(error))
+    });
 
 /// A zone has its NS and SOA records from the start, but the state has rows only for those that were changed.
-pub(crate) static APEX_RECORDS: Restriction = Restriction {
-    name: "route53-apex-records",
-    operations: &["route53:ChangeResourceRecordSets"],
-    resource_type: "AWS::Route53::RecordSet",
-    resource: |query, request| created_at_apex(query, request).map(|(name, _)| name),
-    judge: |query, request| {
+pub(crate) static APEX_RECORDS: Restriction =
+    Restriction::new(&["route53:ChangeResourceRecordSets"], |query, request| {
         let Some((name, kind)) = created_at_apex(query, request) else { return Ok(()) };
         let problem =
             format!("Tried to create resource record set [name='{name}', type='{kind}'] but it already exists");
         Err(super::refused(Aws, &[problem]))
-    },
-    concerns: Concern::Request,
-    stands: |query, name| zones(query).any(|zone| zone["Name"] == name),
-};
+    });
 
-pub(crate) static START_TYPE: Restriction = Restriction {
-    name: "route53-start-type",
-    operations: &["route53:ListResourceRecordSets"],
-    resource_type: "AWS::Route53::HostedZone",
-    resource: |query, request| {
-        let lacks_name = request.get("StartRecordType").is_some() && request.get("StartRecordName").is_none();
-        lacks_name.then(|| zone_of(query, request))?.map(|zone| text(&zone["Name"]))
-    },
+pub(crate) static START_TYPE: Restriction = Restriction::new(
+    &["route53:ListResourceRecordSets"],
     // AWS gives no message.
-    judge: |_, _| Err(refused(Aws, "InvalidInput", "")),
-    concerns: Concern::Request,
-    stands: |query, name| zones(query).any(|zone| zone["Name"] == name),
-};
+    |_, _| Err(refused(Aws, "InvalidInput", "")),
+)
+.only_if(|query, request| {
+    let lacks_name = request.get("StartRecordType").is_some() && request.get("StartRecordName").is_none();
+    lacks_name && zone_of(query, request).is_some()
+});
 
 fn zone_of(query: &Query<'_>, request: &Value) -> Option<Value> {
     global::find(&Records::new(&TABLE, query.state, query.scope), ZONE, request.as_object()?).ok().map(Value::Object)
@@ -92,11 +64,6 @@ fn created_at_apex(query: &Query<'_>, request: &Value) -> Option<(String, &'stat
 /// A well-formed id may name a VPC that exists only on AWS.
 fn is_malformed(vpc: &Value) -> bool {
     !text(&vpc["VPCId"]).starts_with("vpc-")
-}
-
-fn zones(query: &Query<'_>) -> impl Iterator<Item = Value> {
-    let zones = global::all(&Records::new(&TABLE, query.state, query.scope), ZONE);
-    zones.into_iter().map(Value::Object)
 }
 
 /// The zone's record sets with one name.

@@ -3,11 +3,11 @@
 use drydock_kit::Origin::Aws;
 use drydock_kit::table::template::text;
 use drydock_kit::table::{Members, Records};
-use drydock_kit::{AwsError, Concern, Query, Restriction, Violations, refused};
+use drydock_kit::{AwsError, Query, Restriction, Violations, refused};
 use serde_json::Value;
 
 use super::services::namespace_id;
-use super::{NAMESPACE, SERVICE, TABLE};
+use super::{NAMESPACE, TABLE};
 
 /// Characters of a DNS namespace's name.
 const DNS_NAME_CHARS_MAX: usize = 253;
@@ -18,64 +18,29 @@ const LABEL_CHARS_MAX: usize = 63;
 const PUBLIC_NAME: &str =
     r"^([a-zA-Z0-9]([a-zA-Z0-9\-]{0,61}[a-zA-Z0-9])?\.)+[a-zA-Z0-9]([a-zA-Z0-9\-]{0,61}[a-zA-Z0-9])?$";
 
-pub(crate) static HTTP_NAMESPACE: Restriction = Restriction {
-    name: "cloud-map-http-name",
-    operations: &["servicediscovery:CreateHttpNamespace"],
-    resource_type: "AWS::ServiceDiscovery::HttpNamespace",
-    resource: name_in,
-    judge: |_, request| check_printable_name(request, HTTP_NAME_CHARS_MAX),
-    concerns: Concern::Setting,
-    stands: has_namespace,
-};
+pub(crate) static HTTP_NAMESPACE: Restriction =
+    Restriction::new(&["servicediscovery:CreateHttpNamespace"], |_, request| {
+        check_printable_name(request, HTTP_NAME_CHARS_MAX)
+    });
 
-pub(crate) static PRIVATE_NAMESPACE: Restriction = Restriction {
-    name: "cloud-map-private-name",
-    operations: &["servicediscovery:CreatePrivateDnsNamespace"],
-    resource_type: "AWS::ServiceDiscovery::PrivateDnsNamespace",
-    resource: name_in,
-    judge: |_, request| check_printable_name(request, DNS_NAME_CHARS_MAX),
-    concerns: Concern::Setting,
-    stands: has_namespace,
-};
+pub(crate) static PRIVATE_NAMESPACE: Restriction =
+    Restriction::new(&["servicediscovery:CreatePrivateDnsNamespace"], |_, request| {
+        check_printable_name(request, DNS_NAME_CHARS_MAX)
+    });
 
-pub(crate) static PUBLIC_NAMESPACE: Restriction = Restriction {
-    name: "cloud-map-public-name",
-    operations: &["servicediscovery:CreatePublicDnsNamespace"],
-    resource_type: "AWS::ServiceDiscovery::PublicDnsNamespace",
-    resource: name_in,
-    judge: |_, request| check_name(request, PUBLIC_NAME, DNS_NAME_CHARS_MAX, is_domain),
-    concerns: Concern::Setting,
-    stands: has_namespace,
-};
+pub(crate) static PUBLIC_NAMESPACE: Restriction =
+    Restriction::new(&["servicediscovery:CreatePublicDnsNamespace"], |_, request| {
+        check_name(request, PUBLIC_NAME, DNS_NAME_CHARS_MAX, is_domain)
+    });
 
-pub(crate) static DNS_CONFIG: Restriction = Restriction {
-    name: "cloud-map-dns-config",
-    operations: &["servicediscovery:CreateService"],
-    resource_type: "AWS::ServiceDiscovery::Service",
-    resource: name_in,
-    judge: |query, request| {
-        let message = "When you create a service using a namespace that has a type of HTTP, you can't include a DnsConfig element.";
-        match request.as_object() {
-            Some(service) if has_idle_records(query, service) => Err(refused(Aws, "InvalidInput", message)),
-            _ => Ok(()),
-        }
-    },
-    concerns: Concern::Setting,
-    stands: |query, name| all_named(query, SERVICE, name).iter().any(|service| has_idle_records(query, service)),
-};
-
-fn name_in(_: &Query<'_>, request: &Value) -> Option<String> {
-    request["Name"].as_str().map(str::to_owned)
-}
-
-fn all_named(query: &Query<'_>, kind: &str, name: &str) -> Vec<Members> {
-    let all = Records::new(&TABLE, query.state, query.scope).all(TABLE.kind(kind));
-    all.into_iter().map(|record| record.members).filter(|fields| text(fields, "Name") == name).collect()
-}
-
-fn has_namespace(query: &Query<'_>, name: &str) -> bool {
-    !all_named(query, NAMESPACE, name).is_empty()
-}
+pub(crate) static DNS_CONFIG: Restriction = Restriction::new(&["servicediscovery:CreateService"], |query, request| {
+    let message =
+        "When you create a service using a namespace that has a type of HTTP, you can't include a DnsConfig element.";
+    match request.as_object() {
+        Some(service) if has_idle_records(query, service) => Err(refused(Aws, "InvalidInput", message)),
+        _ => Ok(()),
+    }
+});
 
 /// Whether a service has DNS records although its namespace has no DNS.
 fn has_idle_records(query: &Query<'_>, service: &Members) -> bool {

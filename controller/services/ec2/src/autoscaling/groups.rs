@@ -225,11 +225,11 @@ fn warm_pool(records: &Records<'_>, group: &Group) -> Option<(String, Value)> {
     Some(("WarmPoolConfiguration".to_owned(), found.members.into()))
 }
 
-/// ECS tags the group of a capacity provider. Terraform then plans to remove the tag, so only `like_aws` shows it.
+/// ECS tags the group of a capacity provider. As on AWS, Terraform then plans to remove the tag unless it is declared.
 fn tag_of_provider(records: &Records<'_>, group: &Group) -> Option<Value> {
     const KEY: &str = "AmazonECSManaged";
     let is_declared = items(&group.members, "Tags").any(|tag| text(tag, "Key") == KEY);
-    (records.state.settings().like_aws && !is_declared && group.provider(records).is_some()).then(|| {
+    (!is_declared && group.provider(records).is_some()).then(|| {
         json!({ "ResourceId": group.name(), "ResourceType": "auto-scaling-group", "Key": KEY, "Value": "", "PropagateAtLaunch": true })
     })
 }

@@ -2,9 +2,7 @@
 
 use std::sync::Arc;
 
-use drydock_kit::restrictions::ToleratedRequest;
-use drydock_kit::table::template::text;
-use drydock_kit::{AwsError, Concern, Origin, Premise, Query, Restriction};
+use drydock_kit::{Advisory, AwsError, Basis, Origin, Premise, Query, Restriction};
 use drydock_model::requests::capacity_providers as requests;
 use drydock_model::status::InstanceStatus;
 use drydock_proto::ecs::{
@@ -21,7 +19,8 @@ use super::records;
 
 const PROVIDER: &str = "AWS::ECS::CapacityProvider";
 
-pub(crate) static MISSING_GROUP: Restriction = Restriction {
+/// A capacity provider names a group that was never created here.
+pub static MISSING_GROUP: Advisory = Advisory {
     name: "ecs-provider-group",
     operations: &["ecs:CreateCapacityProvider"],
     resource_type: PROVIDER,
@@ -33,71 +32,33 @@ pub(crate) static MISSING_GROUP: Restriction = Restriction {
         )),
         _ => Ok(()),
     },
-    concerns: Concern::Setting,
+    basis: Basis::UnknownName,
     // Agents with the setting `capacity_provider` stand for a group that was made up on purpose.
     stands: |query, name| {
         provider(query, name).is_some_and(|row| group_of(query, &row.group()).is_none() && !has_instances(query, row))
     },
 };
 
-pub(crate) static UNPROTECTED_GROUP: Restriction = Restriction {
-    name: "ecs-provider-protection",
-    operations: &["ecs:CreateCapacityProvider", "ecs:UpdateCapacityProvider"],
-    resource_type: PROVIDER,
-    resource: |query, request| created_or_updated(query, request).map(|(name, _)| name),
-    judge: |query, request| {
+pub(crate) static UNPROTECTED_GROUP: Restriction =
+    Restriction::new(&["ecs:CreateCapacityProvider", "ecs:UpdateCapacityProvider"], |query, request| {
         created_or_updated(query, request).map_or(Ok(()), |(_, settings)| check_protection(query, &settings))
-    },
-    concerns: Concern::Setting,
-    stands: |query, name| provider(query, name).is_some_and(|row| check_protection(query, &row.group()).is_err()),
-};
+    });
 
-pub(crate) static FOREIGN_TARGET_GROUP: Restriction = Restriction {
-    name: "autoscaling-target-group-region",
-    operations: &["autoscaling:CreateAutoScalingGroup", "autoscaling:AttachLoadBalancerTargetGroups"],
-    resource_type: "AWS::AutoScaling::AutoScalingGroup",
-    resource: |query, request| {
-        foreign_target_group(query, request).and(request["AutoScalingGroupName"].as_str().map(str::to_owned))
-    },
-    judge: |query, request| match foreign_target_group(query, request) {
+pub(crate) static FOREIGN_TARGET_GROUP: Restriction = Restriction::new(
+    &["autoscaling:CreateAutoScalingGroup", "autoscaling:AttachLoadBalancerTargetGroups"],
+    |query, request| match foreign_target_group(query, request) {
         Some(arn) => {
             let text = format!("The target group {arn} isn't in the region {}.", query.scope.region);
             Err(drydock_kit::refused(Origin::Given(Premise::Scope), "ValidationError", text))
         }
         None => Ok(()),
     },
-    ..Restriction::OF_SHELL
-};
+);
 
-/// A check of templates may only have guessed its region, so this is judged only under `like_aws`.
 fn foreign_target_group<'a>(query: &Query<'_>, request: &'a Value) -> Option<&'a str> {
     let mut arns = request["TargetGroupARNs"].as_array()?.iter().filter_map(Value::as_str);
     let is_foreign = |arn: &&str| arn.split(':').nth(3).is_some_and(|region| region != query.scope.region);
-    arns.find(is_foreign).filter(|_| query.state.settings().like_aws)
-}
-
-/// The Auto Scaling group on which a record of these restrictions rests.
-#[derive(Debug, Clone)]
-pub enum JudgedGroup {
-    /// No group has the provider's name or ARN of it.
-    Missing(String),
-    /// The group's name and its ARN.
-    Found([String; 2]),
-}
-
-impl JudgedGroup {
-    /// `None` for the record of another restriction.
-    #[must_use]
-    pub fn of(query: &Query<'_>, record: &ToleratedRequest) -> Option<Self> {
-        if ![MISSING_GROUP.name, UNPROTECTED_GROUP.name].contains(&record.restriction.as_str()) {
-            return None;
-        }
-        let settings = provider(query, &record.resource)?.group();
-        Some(match group_of(query, &settings) {
-            Some(group) => Self::Found([group.name(), text(&group.members, "AutoScalingGroupARN")].map(str::to_owned)),
-            None => Self::Missing(settings.auto_scaling_group_arn().to_owned()),
-        })
-    }
+    arns.find(is_foreign)
 }
 
 /// The name and the settings of a new provider. `None` if ECS responds before it looks at the group.

@@ -8,7 +8,7 @@ mod request;
 mod roles;
 
 pub use drydock_policy::{Arn, Context};
-pub use permission::{FormerPermission, Permission};
+pub use permission::Permission;
 pub use request::{ApiRequest, last_segment, with_plain_number};
 pub use roles::PassedRole;
 
@@ -78,21 +78,12 @@ pub struct Row {
     pub operations: &'static str,
     /// A request must be allowed on all resources from all of these. Without any, a policy needs `"Resource": "*"`.
     pub sources: &'static [Source],
-    former_sources: &'static [Source],
 }
 
 /// Declares a [`Row`].
 #[must_use]
 pub const fn on(operations: &'static str, sources: &'static [Source]) -> Row {
-    Row { operations, sources, former_sources: &[] }
-}
-
-impl Row {
-    /// Names the resources that a release has asked for instead. See [`FormerPermission`].
-    #[must_use]
-    pub const fn formerly(self, former_sources: &'static [Source]) -> Self {
-        Self { former_sources, ..self }
-    }
+    Row { operations, sources }
 }
 
 /// Where a request names resources. A source must find the resource on which the handler will act, however the request spells it, or

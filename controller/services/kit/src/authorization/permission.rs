@@ -25,20 +25,8 @@ pub struct Permission {
     pub keys: Context,
     /// The request continues a multipart upload, and doesn't repeat the upload's headers.
     pub is_continuation: bool,
-    /// Present only if it differs from this permission.
-    pub former: Option<FormerPermission>,
     /// Further ARNs that the only resource may have on AWS. An Allow on any of them is enough.
     pub alternatives: Vec<String>,
-}
-
-/// What a release has asked for in place of AWS's permission. Policies that were written for that release must keep working, so it is
-/// accepted as well, and a Deny on either permission wins. With `like_aws`, only AWS's permission counts.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct FormerPermission {
-    /// As policies name it.
-    pub action: String,
-    /// ARNs, or `*` alone.
-    pub resources: Vec<String>,
 }
 
 impl Permission {
@@ -57,7 +45,6 @@ impl Permission {
             certain_keys: BTreeMap::new(),
             keys: Context::default(),
             is_continuation: false,
-            former: None,
             alternatives: Vec::new(),
         }
     }
@@ -79,10 +66,6 @@ impl Permission {
         let mut permission = match request.and_then(|request| Some((request, request.api.row(operation)?))) {
             Some((request, row)) => {
                 let mut permission = Self::new(action, request.resources(row.sources));
-                let resources = request.resources(row.former_sources);
-                if !resources.is_empty() && resources != permission.resources {
-                    permission.former = Some(FormerPermission { action: permission.action.clone(), resources });
-                }
                 (request.api.complete)(&request, &mut permission);
                 permission
             }

@@ -4,7 +4,7 @@ use drydock_kit::Origin::{self, Aws, Gap};
 use drydock_kit::Premise;
 use drydock_kit::table::rows::{items, set, text};
 use drydock_kit::table::{Answered, Members, Records, typed};
-use drydock_kit::{AwsError, Concern, Leader, Query, Restriction, Violations, refused, shards};
+use drydock_kit::{AwsError, Leader, Query, Restriction, Violations, refused, shards};
 use drydock_model::filter_pattern::{FilterPattern, Match, Message};
 use drydock_model::requests::logs as requests;
 use drydock_policy::Arn;
@@ -12,7 +12,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::metrics::{self, MetricFilter};
-use super::{METRICS, SUBSCRIPTIONS, Target, load, subscriptions};
+use super::{SUBSCRIPTIONS, Target, load, subscriptions};
 
 const INVALID: &str = "InvalidParameterException";
 /// Messages in one TestMetricFilter, as on AWS.
@@ -20,34 +20,10 @@ const TESTED_MAX: usize = 50;
 /// Dimensions of a filter's metric, as on AWS.
 const DIMENSIONS_MAX: usize = 3;
 
-pub(crate) static METRIC_RULES: Restriction = Restriction {
-    name: "logs-metric-filter",
-    operations: &["logs:PutMetricFilter"],
-    resource_type: "AWS::Logs::MetricFilter",
-    resource: filter_name,
-    judge: judge_metric_filter,
-    concerns: Concern::Setting,
-    stands: |query, name| stored(query, METRICS, name).is_some(),
-};
+pub(crate) static METRIC_RULES: Restriction = Restriction::new(&["logs:PutMetricFilter"], judge_metric_filter);
 
-pub(crate) static SUBSCRIPTION_RULES: Restriction = Restriction {
-    name: "logs-subscription-filter",
-    operations: &["logs:PutSubscriptionFilter"],
-    resource_type: "AWS::Logs::SubscriptionFilter",
-    resource: filter_name,
-    judge: judge_subscription,
-    concerns: Concern::Setting,
-    stands: |query, name| stored(query, SUBSCRIPTIONS, name).is_some(),
-};
-
-fn filter_name(_: &Query<'_>, request: &Value) -> Option<String> {
-    Some(format!("{}:{}", request["logGroupName"].as_str()?, request["filterName"].as_str()?))
-}
-
-fn stored(query: &Query<'_>, prefix: &str, name: &str) -> Option<Members> {
-    let (group, filter) = name.split_once(':')?;
-    load(query.state, query.scope, &format!("{prefix}{group}\0{filter}"))
-}
+pub(crate) static SUBSCRIPTION_RULES: Restriction =
+    Restriction::new(&["logs:PutSubscriptionFilter"], judge_subscription);
 
 pub(super) fn parse_pattern(pattern: &str) -> Result<FilterPattern, AwsError> {
     let mut violations = Violations::default();

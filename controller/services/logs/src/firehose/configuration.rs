@@ -5,7 +5,7 @@ use drydock_kit::resources::{entries, items};
 use drydock_kit::table::rows::{set, some, text};
 use drydock_kit::table::template::{self, join};
 use drydock_kit::table::{Members, Records};
-use drydock_kit::{AwsError, Concern, Leader, Query, Restriction, Violations, refused, shards};
+use drydock_kit::{AwsError, Leader, Query, Restriction, Violations, refused, shards};
 use serde_json::{Value, json};
 
 use super::{INVALID, NAME, STREAM, TABLE, VALIDATION, prefixes};
@@ -34,20 +34,13 @@ const BUCKET_FIELDS: [&str; 8] = [
 ];
 
 /// A local OpenSearch rarely has a certificate, so plain HTTP is tolerated.
-pub(crate) static HTTPS_ONLY: Restriction = Restriction {
-    name: "firehose-https-endpoint",
-    operations: &["firehose:CreateDeliveryStream", "firehose:UpdateDestination"],
-    resource_type: "AWS::KinesisFirehose::DeliveryStream",
-    resource: |_, request| cluster_endpoint(request).and(request[NAME].as_str()).map(str::to_owned),
-    judge: |_, request| {
+pub(crate) static HTTPS_ONLY: Restriction =
+    Restriction::new(&["firehose:CreateDeliveryStream", "firehose:UpdateDestination"], |_, request| {
         let is_https = cluster_endpoint(request).is_none_or(|address| address.starts_with("https:"));
         let mut violations = Violations::without_values();
         violations.pattern("clusterEndpoint", "", "https:.*", is_https);
         violations.finish(VALIDATION)
-    },
-    concerns: Concern::Setting,
-    stands: |query, name| super::progress(query.state, query.scope, name).is_some(),
-};
+    });
 
 fn cluster_endpoint(request: &Value) -> Option<&str> {
     entries(request).find_map(|(_, destination)| destination["ClusterEndpoint"].as_str())

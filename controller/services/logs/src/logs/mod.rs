@@ -17,7 +17,6 @@ use drydock_kit::table::{
 };
 use drydock_kit::{Apply, AwsError, Leader, SCHEMA_KEPT_DATA, Scope, State, refused};
 use drydock_proto::logs::{DataProtectionStatus, LogGroup, LogGroupClass};
-pub(crate) use policies::stored_resource_policy;
 use policies::{ACCOUNT_POLICY, DATA_PROTECTION, INDEX_POLICY, RESOURCE_POLICY, TRANSFORMER};
 use queries::{DEFINITION, DETECTOR};
 pub(crate) use resource_types::TYPES;

@@ -4,7 +4,7 @@ use drydock_kit::Origin::{Aws, Gap};
 use drydock_kit::policies::require_statement;
 use drydock_kit::table::rows::text;
 use drydock_kit::table::{Answered, By, Does, Kind, Members, Operation, Records, reads};
-use drydock_kit::{AwsError, Query, refused};
+use drydock_kit::{AwsError, refused};
 use drydock_model::requests::logs as requests;
 use serde_json::{Value, json};
 
@@ -145,14 +145,6 @@ pub(super) fn prepare_resource_policy(records: &Records<'_>, request: &mut Membe
         }
     }
     default_scope(records, request)
-}
-
-/// A resource policy as it was written, by its name or by its log group's ARN.
-pub(crate) fn stored_resource_policy(query: &Query<'_>, id: &str) -> Option<String> {
-    let records = Records::new(&super::TABLE, query.state, query.scope);
-    let key = Members::from_iter([("policyName".to_owned(), id.into())]);
-    let (_, policy) = records.named(&RESOURCE_POLICY, &key).ok()?;
-    Some(text(&policy.members, "policyDocument").to_owned())
 }
 
 /// DescribeResourcePolicies. AWS returns each document with a version, and without lists of one text.

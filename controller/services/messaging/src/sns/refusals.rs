@@ -6,84 +6,42 @@ use drydock_kit::Origin::Aws;
 use drydock_kit::policies::{Grammar, PolicyRule, text_at};
 use drydock_kit::resources::{items, text};
 use drydock_kit::table::{Members, Records, template};
-use drydock_kit::{AwsError, Concern, Query, Restriction, policy_restriction, refused};
+use drydock_kit::{AwsError, Query, Restriction, policy_restriction, refused};
 use serde_json::Value;
 
 use super::topics::Topic;
 use super::{TABLE, TOPIC, filter, invalid, publish, screen};
-use crate::{batch, name_in};
+use crate::batch;
 
-/// The table takes a bare name, and the ARN of another region, for the local resource of that name.
-pub(crate) static ARN: Restriction = Restriction {
-    stands: |_, _| true,
-    ..rule(
-        "sns-arn",
-        &[
-            "sns:DeleteTopic",
-            "sns:GetSubscriptionAttributes",
-            "sns:GetTopicAttributes",
-            "sns:ListSubscriptionsByTopic",
-            "sns:SetSubscriptionAttributes",
-            "sns:SetTopicAttributes",
-            "sns:Unsubscribe",
-        ],
-        arn,
-    )
-};
-pub(crate) static MESSAGE: Restriction = rule("sns-message", &["sns:Publish", "sns:PublishBatch"], messages);
+pub(crate) static ARN: Restriction = Restriction::new(
+    &[
+        "sns:DeleteTopic",
+        "sns:GetSubscriptionAttributes",
+        "sns:GetTopicAttributes",
+        "sns:ListSubscriptionsByTopic",
+        "sns:SetSubscriptionAttributes",
+        "sns:SetTopicAttributes",
+        "sns:Unsubscribe",
+    ],
+    arn,
+);
+pub(crate) static MESSAGE: Restriction = Restriction::new(&["sns:Publish", "sns:PublishBatch"], messages);
 pub(crate) static SUBSCRIPTION: Restriction =
-    rule("sns-subscription", &["sns:Subscribe", "sns:SetSubscriptionAttributes"], subscription);
-pub(crate) static FIFO_BATCH: Restriction = rule("sns-fifo-batch", &["sns:PublishBatch"], fifo_batch);
-pub(crate) static TAGS: Restriction = rule("sns-tags", &["sns:CreateTopic", "sns:TagResource"], tags);
+    Restriction::new(&["sns:Subscribe", "sns:SetSubscriptionAttributes"], subscription);
+pub(crate) static FIFO_BATCH: Restriction = Restriction::new(&["sns:PublishBatch"], fifo_batch);
+pub(crate) static TAGS: Restriction = Restriction::new(&["sns:CreateTopic", "sns:TagResource"], tags);
 pub(crate) static DEAD_LETTERS: Restriction =
-    rule("sns-fifo-dead-letters", &["sns:Subscribe", "sns:SetSubscriptionAttributes"], dead_letters);
+    Restriction::new(&["sns:Subscribe", "sns:SetSubscriptionAttributes"], dead_letters);
 
 pub(crate) static POLICY: Restriction = policy_restriction!(PolicyRule {
-    name: "sns-policy",
     operations: &["sns:CreateTopic", "sns:SetTopicAttributes"],
-    resource_type: "AWS::SNS::Topic",
     grammar: Grammar::ImpliedResource,
     policy: |request| {
         let pointer = if request["AttributeName"] == "Policy" { "/AttributeValue" } else { "/Attributes/Policy" };
         text_at(request, &[pointer])
     },
-    resource: topic_arn,
-    stored: Some(|query, arn| Some(Topic::open(query.state, query.scope, arn).ok()?.attribute("Policy").to_owned())),
     refusal: |flaw| invalid(Aws, format!("Policy Error: {flaw}")),
 });
-
-const fn rule(
-    name: &'static str,
-    operations: &'static [&'static str],
-    judge: fn(&Query<'_>, &Value) -> Result<(), AwsError>,
-) -> Restriction {
-    Restriction {
-        name,
-        operations,
-        resource_type: "AWS::SNS::Topic",
-        resource: topic_arn,
-        judge,
-        concerns: Concern::Request,
-        stands: |query, arn| Topic::open(query.state, query.scope, arn).is_ok(),
-    }
-}
-
-fn topic_arn(query: &Query<'_>, request: &Value) -> Option<String> {
-    let of_subscription =
-        request["SubscriptionArn"].as_str().map(|arn| arn.rsplit_once(':').map_or(arn, |(topic, _)| topic));
-    let named = ["TopicArn", "TargetArn", "ResourceArn", "Name"]
-        .into_iter()
-        .find_map(|field| request[field].as_str())
-        .or(of_subscription)?;
-    let scope = query.scope;
-    Some(format!(
-        "arn:{}:sns:{}:{}:{}",
-        drydock_model::arn::partition(&scope.region),
-        scope.region,
-        scope.account,
-        name_in(named)
-    ))
-}
 
 fn arn(query: &Query<'_>, request: &Value) -> Result<(), AwsError> {
     if let Some(arn) = request["TopicArn"].as_str() {

@@ -29,7 +29,11 @@ pub(super) fn check_arn(scope: &Scope, field: &str, arn: &str) -> Verdict {
         return Err(invalid(Aws, format!("{field} Reason: {reason}")));
     }
     // The resource may well exist where the user deploys, whose region needn't be the cluster's.
-    if parts.get(3) == Some(&scope.region.as_str()) { Ok(()) } else { Err(invalid(Origin::missing(arn), field)) }
+    if parts.get(3) == Some(&scope.region.as_str()) {
+        Ok(())
+    } else {
+        Err(invalid(Origin::Given(drydock_kit::Premise::Scope), field))
+    }
 }
 
 pub(super) fn new_topic(_: &Leader<'_>, given: &mut Members) -> Verdict {

@@ -6,9 +6,7 @@ use drydock_kit::policies::{Grammar, PolicyRule, text_at};
 use drydock_kit::resources::{entries, items};
 use drydock_kit::table::Members;
 use drydock_kit::table::rows::text;
-use drydock_kit::{
-    Apply, AwsError, Concern, Leader, Millis, Query, Restriction, SCHEMA_KEPT_DATA, policy_restriction, refused,
-};
+use drydock_kit::{Apply, AwsError, Leader, Millis, Query, Restriction, SCHEMA_KEPT_DATA, policy_restriction, refused};
 use drydock_policy::Document;
 use serde_json::Value;
 
@@ -26,41 +24,18 @@ const ATTRIBUTES: &str = "All ApproximateNumberOfMessages ApproximateNumberOfMes
 
 type Verdict = Result<(), AwsError>;
 
-pub(crate) static FIFO_BATCH: Restriction = rule("sqs-fifo-batch", &["sqs:SendMessageBatch"], fifo_batch);
-pub(crate) static EMPTY_ID: Restriction = Restriction {
-    resource: |query, request| empty_id(query, request).err().and_then(|_| name_in(request)).map(str::to_owned),
-    ..rule("sqs-empty-id", &["sqs:SendMessage"], empty_id)
-};
+pub(crate) static FIFO_BATCH: Restriction = Restriction::new(&["sqs:SendMessageBatch"], fifo_batch);
+pub(crate) static EMPTY_ID: Restriction = Restriction::new(&["sqs:SendMessage"], empty_id);
 pub(crate) static ATTRIBUTE: Restriction =
-    rule("sqs-attribute", &["sqs:CreateQueue", "sqs:GetQueueAttributes", "sqs:SetQueueAttributes"], attributes);
-pub(crate) static PURGE: Restriction = rule("sqs-repeated-purge", &["sqs:PurgeQueue"], purge);
+    Restriction::new(&["sqs:CreateQueue", "sqs:GetQueueAttributes", "sqs:SetQueueAttributes"], attributes);
+pub(crate) static PURGE: Restriction = Restriction::new(&["sqs:PurgeQueue"], purge);
 
 pub(crate) static POLICY: Restriction = policy_restriction!(PolicyRule {
-    name: "sqs-policy",
     operations: &["sqs:CreateQueue", "sqs:SetQueueAttributes"],
-    resource_type: "AWS::SQS::Queue",
     grammar: Grammar::ImpliedResource,
     policy: |request| text_at(request, &["/Attributes/Policy"]),
-    resource: |_, request| name_in(request).map(str::to_owned),
-    stored: Some(|query, name| Some(open(query, name)?.attribute("Policy").to_owned())),
     refusal: |flaw| refused(Aws, "InvalidAttributeValue", format!("Invalid value for the parameter Policy. {flaw}")),
 });
-
-const fn rule(
-    name: &'static str,
-    operations: &'static [&'static str],
-    judge: fn(&Query<'_>, &Value) -> Verdict,
-) -> Restriction {
-    Restriction {
-        name,
-        operations,
-        resource_type: "AWS::SQS::Queue",
-        resource: |_, request| name_in(request).map(str::to_owned),
-        judge,
-        concerns: Concern::Request,
-        stands: |query, name| open(query, name).is_some(),
-    }
-}
 
 fn name_in(request: &Value) -> Option<&str> {
     request.get("QueueUrl").or(request.get("QueueName"))?.as_str()?.rsplit('/').next()
@@ -142,9 +117,9 @@ fn purge(query: &Query<'_>, request: &Value) -> Verdict {
     })
 }
 
-/// Terraform and CloudFormation wait until a name is free again, so a finding would be a false alarm. Only `like_aws` has this wait.
+/// Terraform and CloudFormation wait until a name is free again, so this is one of AWS's delays, and no mistake.
 pub(super) fn note_deletion(apply: &mut Apply<'_>, name: &str) {
-    if apply.state.settings().like_aws {
+    if drydock_kit::fidelity::has_aws_delays(apply.state) {
         storage::remember(apply, apply.scope, &format!("deleted {name}"), MessageToken::default());
     }
 }

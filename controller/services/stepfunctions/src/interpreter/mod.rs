@@ -43,7 +43,7 @@ impl Timed for WorkflowExecution {
         }
         let journal = Journal::new(query.state, query.scope, query.now, name, self.clone());
         let root = journal.value(&self.definition).unwrap_or_default();
-        let is_short = self.is_express() && query.state.settings().like_aws;
+        let is_short = self.is_express() && drydock_kit::fidelity::has_aws_results(query.state);
         let seconds_max = if is_short { EXPRESS_SECONDS_MAX } else { SECONDS_MAX };
         let deadline = self.started_at + root["TimeoutSeconds"].as_u64().unwrap_or(31_536_000).min(seconds_max) * 1_000;
         let due_at = self

@@ -4,7 +4,7 @@ mod dynamodb;
 mod s3;
 
 use drydock_kit::authorization::Source::Names;
-use drydock_kit::authorization::{Authorization, FormerPermission, on};
+use drydock_kit::authorization::{Authorization, on};
 
 pub(crate) const APIS: &[Authorization] = &[s3::API, dynamodb::TABLES, dynamodb::STREAMS, ECR];
 
@@ -12,8 +12,6 @@ const ECR: Authorization = Authorization {
     complete: |request, permission| {
         if request.operation == "ListImageReferrers" {
             permission.policy_action = Some("ecr:BatchGetImage".to_owned());
-            permission.former =
-                Some(FormerPermission { action: permission.action.clone(), resources: permission.resources.clone() });
         }
     },
     ..Authorization::new(

@@ -78,12 +78,9 @@ fn complete(request: &ApiRequest<'_>, permission: &mut Permission) {
     }
 }
 
-/// S3 has separate actions for requests that name a version. Releases didn't ask for these with the version `null`, so only
-/// `like_aws` does.
+/// S3 has separate actions for requests that name a version.
 fn action_for_versions(request: &ApiRequest<'_>) -> Option<&'static str> {
-    request
-        .texts("VersionId Delete.Objects.VersionId")
-        .find(|id| *id != "null" || request.state.settings().like_aws)?;
+    request.texts("VersionId Delete.Objects.VersionId").next()?;
     Some(match request.operation {
         "GetObject" | "HeadObject" | "GetObjectAttributes" => "GetObjectVersion",
         "DeleteObject" | "DeleteObjects" => "DeleteObjectVersion",

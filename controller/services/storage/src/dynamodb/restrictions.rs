@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use drydock_kit::Origin::{self, Aws, Gap};
+use drydock_kit::Origin::{self, Aws};
 use drydock_kit::resources::items;
-use drydock_kit::{AwsError, Concern, Query, Restriction, Violations, refused};
+use drydock_kit::{AwsError, Query, Restriction, Violations, refused};
 use serde::Deserialize as _;
 use serde_json::Value;
 
@@ -16,25 +16,10 @@ const GLOBAL_INDEXES_MAX: usize = 20;
 const LOCAL_INDEXES_MAX: usize = 5;
 const INVALID: &str = "ValidationException";
 
-const OF_TABLE: Restriction = Restriction {
-    name: "dynamodb-table-definition",
-    operations: &["dynamodb:CreateTable"],
-    resource_type: "AWS::DynamoDB::Table",
-    resource: |_, request| request["TableName"].as_str().map(|reference| table_name(reference).to_owned()),
-    judge: judge_creation,
-    concerns: Concern::Setting,
-    stands: |query, name| Definition::find(query.state, query.scope, name).is_some(),
-};
+pub(crate) static DEFINITION: Restriction = Restriction::new(&["dynamodb:CreateTable"], judge_creation);
 
-pub(crate) static DEFINITION: Restriction = OF_TABLE;
-
-pub(crate) static UPDATE: Restriction = Restriction {
-    name: "dynamodb-table-update",
-    operations: &["dynamodb:UpdateTable", "dynamodb:UpdateTimeToLive"],
-    judge: judge_update,
-    concerns: Concern::Request,
-    ..OF_TABLE
-};
+pub(crate) static UPDATE: Restriction =
+    Restriction::new(&["dynamodb:UpdateTable", "dynamodb:UpdateTimeToLive"], judge_update);
 
 fn require(holds: bool, origin: Origin, problem: &str) -> Result<(), AwsError> {
     if holds {
@@ -183,7 +168,7 @@ fn judge_update(query: &Query<'_>, request: &Value) -> Result<(), AwsError> {
     let updates = items(&request[UPDATES]);
     if updates.iter().filter(|update| update.get("Update").is_none()).count() > 1 {
         let text = "Subscriber limit exceeded: Only 1 online index can be created or deleted simultaneously per table";
-        return Err(refused(Gap, "LimitExceededException", text));
+        return Err(refused(Aws, "LimitExceededException", text));
     }
     let exists = |name: &str| table.layout.indexes().any(|index| index.index_name == name);
     for update in updates {

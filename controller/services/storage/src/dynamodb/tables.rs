@@ -56,9 +56,9 @@ pub(super) fn screen_name(_: &Leader<'_>, request: &mut Members) -> Result<(), A
     }
 }
 
-/// Earlier releases accept a replica and never create it, which must not pass for AWS's behaviour.
-pub(super) fn screen_replicas(leader: &Leader<'_>, request: &mut Members) -> Result<(), AwsError> {
-    if leader.state.settings().like_aws && !items(request, "ReplicaUpdates").is_empty() {
+/// A replica that is accepted but never created would pass for AWS's behaviour.
+pub(super) fn screen_replicas(_: &Leader<'_>, request: &mut Members) -> Result<(), AwsError> {
+    if !items(request, "ReplicaUpdates").is_empty() {
         return Err(refused(Gap, TABLE.invalid, "Drydock doesn't support replicas of a table in other regions."));
     }
     Ok(())

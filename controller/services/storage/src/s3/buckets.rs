@@ -12,7 +12,7 @@ use drydock_model::regions::REGIONS;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::setting_rules::{has, request_rule};
+use super::setting_rules::has;
 use super::settings::{self, Configuration};
 use super::uploads::{Part, Upload};
 
@@ -22,14 +22,11 @@ const BUCKETS_MAX: usize = 1_000;
 pub(super) const FIRST_REGION: &str = "us-east-1";
 const CONSTRAINT: &str = "CreateBucketConfiguration.LocationConstraint";
 
-pub(crate) static LOCATION: Restriction = Restriction {
-    resource: |_, request| request["Bucket"].as_str().map(str::to_owned),
-    ..request_rule("s3-bucket-location", &["s3:CreateBucket"], |query, request| {
-        let Some(given) = request.as_object() else { return Ok(()) };
-        check_location(given)?;
-        check_repetition(query, given)
-    })
-};
+pub(crate) static LOCATION: Restriction = Restriction::new(&["s3:CreateBucket"], |query, request| {
+    let Some(given) = request.as_object() else { return Ok(()) };
+    check_location(given)?;
+    check_repetition(query, given)
+});
 
 /// Under its name.
 #[derive(Serialize, Deserialize)]

@@ -6,7 +6,7 @@ use drydock_kit::{AwsError, Query, Restriction, refused};
 use serde_json::{Value, json};
 
 use super::buckets::canonical_id;
-use super::setting_rules::{MALFORMED, blocks, invalid_argument, request_rule, stored};
+use super::setting_rules::{MALFORMED, blocks, invalid_argument, stored};
 use super::settings::{GROUPS, OWNERSHIP};
 
 const POLICY: &str = "AccessControlPolicy";
@@ -21,14 +21,11 @@ const HEADERS: [(&str, &str); 5] = [
 /// The canned ACLs that give nothing to anyone but the owner.
 const PRIVATE: [&str; 3] = ["private", "bucket-owner-full-control", "bucket-owner-read"];
 
-pub(crate) static RESTRICTION: Restriction = Restriction {
-    resource: |_, request| request.get("ACL").or(request.get(POLICY)).map(|_| text(&request["Bucket"])),
-    ..request_rule(
-        "s3-acl",
-        &["s3:PutBucketAcl", "s3:PutObjectAcl", "s3:PutObject", "s3:CopyObject", "s3:CreateMultipartUpload"],
-        judge,
-    )
-};
+pub(crate) static RESTRICTION: Restriction = Restriction::new(
+    &["s3:PutBucketAcl", "s3:PutObjectAcl", "s3:PutObject", "s3:CopyObject", "s3:CreateMultipartUpload"],
+    judge,
+)
+.only_if(|_, request| request.get("ACL").or(request.get(POLICY)).is_some());
 
 /// Replaces the grants in a request's headers with the same grants as a policy, which is the form that the state stores.
 ///

@@ -3,14 +3,14 @@
 use drydock_kit::Origin::Aws;
 use drydock_kit::table::rows::text;
 use drydock_kit::table::{Members, Records};
-use drydock_kit::{AwsError, Concern, Query, Restriction, refused};
+use drydock_kit::{AwsError, Query, Restriction, refused};
 use serde_json::Value;
 
 use super::buckets::Bucket;
 use super::objects::{header_not_implemented, value_not_implemented};
 use super::settings::LOCK;
 use super::versions::{IfDeleted, Named};
-use super::{archive, listing, object_encryption, setting_rules, tags, uploads};
+use super::{archive, listing, object_encryption, tags, uploads};
 
 /// AWS's quota: bytes of the names and values of an object's metadata.
 const METADATA_BYTES_MAX: usize = 2 * 1_024;
@@ -18,65 +18,32 @@ const METADATA_BYTES_MAX: usize = 2 * 1_024;
 const STORAGE_CLASSES: &str =
     "STANDARD REDUCED_REDUNDANCY STANDARD_IA ONEZONE_IA INTELLIGENT_TIERING GLACIER DEEP_ARCHIVE GLACIER_IR";
 
-const IN_BUCKET: Restriction = Restriction {
-    resource_type: "AWS::S3::Bucket",
-    resource: |_, request| request["Bucket"].as_str().map(str::to_owned),
-    stands: setting_rules::exists,
-    ..Restriction::OF_SHELL
-};
+pub(crate) static NEW_OBJECT: Restriction =
+    Restriction::new(&["s3:PutObject", "s3:CopyObject", "s3:CreateMultipartUpload"], |query, request| {
+        judge(query, request, check_new_object)
+    });
 
-/// The rules about checksums and ranges, which the AWS port judges.
-pub static TRANSFER: Restriction = Restriction { name: "s3-transfer", ..IN_BUCKET };
+pub(crate) static COMPLETION: Restriction =
+    Restriction::new(&["s3:CompleteMultipartUpload"], |query, request| judge(query, request, check_completion));
 
-pub(crate) static NEW_OBJECT: Restriction = Restriction {
-    name: "s3-new-object",
-    operations: &["s3:PutObject", "s3:CopyObject", "s3:CreateMultipartUpload"],
-    judge: |query, request| judge(query, request, check_new_object),
-    ..IN_BUCKET
-};
+pub(crate) static READ: Restriction =
+    Restriction::new(&["s3:GetObject"], |query, request| judge(query, request, check_read));
 
-pub(crate) static COMPLETION: Restriction = Restriction {
-    name: "s3-upload-completion",
-    operations: &["s3:CompleteMultipartUpload"],
-    judge: |query, request| judge(query, request, check_completion),
-    ..IN_BUCKET
-};
+pub(crate) static DELETION: Restriction =
+    Restriction::new(&["s3:DeleteObject", "s3:DeleteObjects"], |query, request| judge(query, request, check_deletion));
 
-pub(crate) static READ: Restriction = Restriction {
-    name: "s3-unreadable-object",
-    operations: &["s3:GetObject"],
-    judge: |query, request| judge(query, request, check_read),
-    ..IN_BUCKET
-};
+pub(crate) static TOKEN: Restriction = Restriction::new(&["s3:ListObjectsV2"], |_, request| {
+    if request["ContinuationToken"] == "" { Err(listing::wrong_token()) } else { Ok(()) }
+});
 
-pub(crate) static DELETION: Restriction = Restriction {
-    name: "s3-deletion-headers",
-    operations: &["s3:DeleteObject", "s3:DeleteObjects"],
-    judge: |query, request| judge(query, request, check_deletion),
-    ..IN_BUCKET
-};
+pub(crate) static OBJECT_TAGS: Restriction = Restriction::new(&["s3:PutObjectTagging"], |query, request| {
+    judge(query, request, |_, _, request| tags::judge_of_object(request))
+});
 
-pub(crate) static TOKEN: Restriction = Restriction {
-    name: "s3-empty-continuation-token",
-    operations: &["s3:ListObjectsV2"],
-    judge: |_, request| if request["ContinuationToken"] == "" { Err(listing::wrong_token()) } else { Ok(()) },
-    ..IN_BUCKET
-};
-
-pub(crate) static OBJECT_TAGS: Restriction = Restriction {
-    name: "s3-object-tags",
-    operations: &["s3:PutObjectTagging"],
-    judge: |query, request| judge(query, request, |_, _, request| tags::judge_of_object(request)),
-    ..IN_BUCKET
-};
-
-pub(crate) static BUCKET_TAGS: Restriction = Restriction {
-    name: "s3-bucket-tags",
-    operations: &["s3:CreateBucket", "s3:PutBucketTagging", "s3:DeleteBucketTagging", "s3:TagResource"],
-    judge: |_, request| request.as_object().map_or(Ok(()), tags::judge_of_bucket),
-    concerns: Concern::Setting,
-    ..IN_BUCKET
-};
+pub(crate) static BUCKET_TAGS: Restriction = Restriction::new(
+    &["s3:CreateBucket", "s3:PutBucketTagging", "s3:DeleteBucketTagging", "s3:TagResource"],
+    |_, request| request.as_object().map_or(Ok(()), tags::judge_of_bucket),
+);
 
 fn records<'a>(query: &Query<'a>) -> Records<'a> {
     Records { now: query.now, ..Records::new(&super::TABLE, query.state, query.scope) }

@@ -3,7 +3,7 @@
 use drydock_kit::Origin::Aws;
 use drydock_kit::resources::{items, text};
 use drydock_kit::table::Records;
-use drydock_kit::{AwsError, Query, Restriction, refused};
+use drydock_kit::{AwsError, Query, refused};
 use drydock_policy::wildcard;
 use serde::Deserialize;
 use serde_json::Value;
@@ -13,22 +13,14 @@ use super::buckets::arn_of;
 pub use super::buckets::is_name;
 pub use super::grants::read_grants;
 pub use super::notifications::{Requester, validate_destinations};
-pub use super::object_restrictions::TRANSFER;
 use super::object_restrictions::invalid_storage_class;
 pub use super::objects::precondition_failed;
 pub use super::public::{OutsideRead, Outsider, is_public_object, is_public_request};
-use super::setting_rules::{MALFORMED, acceleration, blocks, bucket_in, exists, has, stored};
+use super::setting_rules::{MALFORMED, acceleration, blocks, bucket_in, has, stored};
 pub use super::setting_rules::{invalid_argument, malformed};
 pub use super::uploads::invalid_part;
 pub use super::versions::is_version_id;
 use super::{TABLE, settings};
-
-/// A presigned URL that has expired, is incomplete, or is sent with other headers than it was signed for.
-pub static PRESIGNED_URL: Restriction =
-    Restriction { name: "s3-presigned-url", resource_type: "AWS::S3::Bucket", stands: exists, ..Restriction::OF_SHELL };
-/// An unsigned request to a bucket that [`is_private`].
-pub static ANONYMOUS: Restriction =
-    Restriction { name: "s3-anonymous", resource_type: "AWS::S3::Bucket", stands: is_private, ..Restriction::OF_SHELL };
 
 /// The region of a bucket, if the bucket exists.
 #[must_use]

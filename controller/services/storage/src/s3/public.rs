@@ -103,8 +103,6 @@ impl OutsideRead<'_> {
         self.is_allowed(query, request, "s3:ListBucket", "", || false)
     }
 
-    /// The public access block counts only under the setting `like_aws`. Every new bucket has one, and without that setting it doesn't
-    /// keep the owner from putting a public policy or ACL either.
     fn is_allowed(
         &self,
         query: &Query<'_>,
@@ -145,7 +143,7 @@ impl OutsideRead<'_> {
                 Decision::Allowed | Decision::Undecided(_) => true,
             };
         }
-        let is_blocked = |switch: &str| query.state.settings().like_aws && blocks(query, &bucket.name, switch);
+        let is_blocked = |switch: &str| blocks(query, &bucket.name, switch);
         let may_be_denied = matches!(read.effect_of(&policy), Some((Effect::Deny, _)));
         let by_policy = read.decide(&policy) == Decision::Allowed && !is_blocked("RestrictPublicBuckets");
         !may_be_denied && (by_policy || (by_acl() && !is_blocked("IgnorePublicAcls")))

@@ -1,4 +1,4 @@
-//! AWS's rules for the settings of a bucket. Releases stored these settings unchecked, so each rule is a [`Restriction`].
+//! AWS's rules for the settings of a bucket.
 
 use std::collections::BTreeSet;
 
@@ -6,7 +6,7 @@ use drydock_kit::Origin::{self, Aws};
 use drydock_kit::Premise;
 use drydock_kit::resources::{items, text};
 use drydock_kit::table::{Records, Row};
-use drydock_kit::{AwsError, Concern, Query, Restriction, refused};
+use drydock_kit::{AwsError, Query, Restriction, refused};
 use drydock_policy::{Flaw, Grammar};
 use serde_json::Value;
 
@@ -26,37 +26,20 @@ const INVENTORY_FIELDS: &str = "Size LastModifiedDate StorageClass ETag IsMultip
 type Verdict = Result<(), AwsError>;
 
 pub(crate) static ACCELERATION: Restriction =
-    rule("s3-acceleration", &["s3:PutBucketAccelerateConfiguration"], |_, request| acceleration(request), exists);
-pub(crate) static CORS: Restriction =
-    rule("s3-cors", &["s3:PutBucketCors"], cors, |query, name| has(query, name, &settings::CORS));
-pub(crate) static ENCRYPTION: Restriction =
-    rule("s3-encryption", &["s3:PutBucketEncryption"], encryption, |query, name| {
-        has(query, name, &settings::ENCRYPTION)
-    });
-pub(crate) static LIFECYCLE: Restriction =
-    rule("s3-lifecycle", &["s3:PutBucketLifecycleConfiguration"], lifecycle, |query, name| {
-        has(query, name, &settings::LIFECYCLE)
-    });
-pub(crate) static LOCK: Restriction = rule("s3-lock-configuration", &["s3:PutObjectLockConfiguration"], lock, exists);
-pub(crate) static LOGGING: Restriction = rule("s3-logging", &["s3:PutBucketLogging"], logging, exists);
-pub(crate) static OWNERSHIP: Restriction = rule(
-    "s3-ownership",
-    &["s3:PutBucketOwnershipControls"],
-    |_, request| well_formed(items(&request["OwnershipControls"]["Rules"]).len() == 1),
-    |query, name| has(query, name, &settings::OWNERSHIP),
-);
-pub(crate) static POLICY: Restriction =
-    rule("s3-bucket-policy", &["s3:PutBucketPolicy"], policy, |query, name| has(query, name, &settings::POLICY));
-pub(crate) static REPLICATION: Restriction =
-    rule("s3-replication", &["s3:PutBucketReplication"], replication, |query, name| {
-        has(query, name, &settings::REPLICATION)
-    });
-pub(crate) static VERSIONING: Restriction = rule("s3-versioning", &["s3:PutBucketVersioning"], versioning, exists);
-pub(crate) static WEBSITE: Restriction =
-    rule("s3-website", &["s3:PutBucketWebsite"], website, |query, name| has(query, name, &settings::WEBSITE));
-/// A bucket can have several of these configurations, so a correct one says nothing about the others.
-pub(crate) static REPORTS: Restriction = request_rule(
-    "s3-named-configuration",
+    rule(&["s3:PutBucketAccelerateConfiguration"], |_, request| acceleration(request));
+pub(crate) static CORS: Restriction = rule(&["s3:PutBucketCors"], cors);
+pub(crate) static ENCRYPTION: Restriction = rule(&["s3:PutBucketEncryption"], encryption);
+pub(crate) static LIFECYCLE: Restriction = rule(&["s3:PutBucketLifecycleConfiguration"], lifecycle);
+pub(crate) static LOCK: Restriction = rule(&["s3:PutObjectLockConfiguration"], lock);
+pub(crate) static LOGGING: Restriction = rule(&["s3:PutBucketLogging"], logging);
+pub(crate) static OWNERSHIP: Restriction = rule(&["s3:PutBucketOwnershipControls"], |_, request| {
+    well_formed(items(&request["OwnershipControls"]["Rules"]).len() == 1)
+});
+pub(crate) static POLICY: Restriction = rule(&["s3:PutBucketPolicy"], policy);
+pub(crate) static REPLICATION: Restriction = rule(&["s3:PutBucketReplication"], replication);
+pub(crate) static VERSIONING: Restriction = rule(&["s3:PutBucketVersioning"], versioning);
+pub(crate) static WEBSITE: Restriction = rule(&["s3:PutBucketWebsite"], website);
+pub(crate) static REPORTS: Restriction = rule(
     &[
         "s3:PutBucketAnalyticsConfiguration",
         "s3:PutBucketIntelligentTieringConfiguration",
@@ -66,45 +49,17 @@ pub(crate) static REPORTS: Restriction = request_rule(
     named_configuration,
 );
 pub(crate) static DELETIONS: [Restriction; 4] = [
-    request_rule("s3-missing-analytics", &["s3:DeleteBucketAnalyticsConfiguration"], |query, request| {
-        deletion(query, request, &settings::ANALYTICS)
-    }),
-    request_rule("s3-missing-inventory", &["s3:DeleteBucketInventoryConfiguration"], |query, request| {
-        deletion(query, request, &settings::INVENTORY)
-    }),
-    request_rule("s3-missing-metrics", &["s3:DeleteBucketMetricsConfiguration"], |query, request| {
-        deletion(query, request, &settings::METRICS)
-    }),
-    request_rule("s3-missing-tiering", &["s3:DeleteBucketIntelligentTieringConfiguration"], |query, request| {
+    rule(&["s3:DeleteBucketAnalyticsConfiguration"], |query, request| deletion(query, request, &settings::ANALYTICS)),
+    rule(&["s3:DeleteBucketInventoryConfiguration"], |query, request| deletion(query, request, &settings::INVENTORY)),
+    rule(&["s3:DeleteBucketMetricsConfiguration"], |query, request| deletion(query, request, &settings::METRICS)),
+    rule(&["s3:DeleteBucketIntelligentTieringConfiguration"], |query, request| {
         deletion(query, request, &settings::TIERING)
     }),
 ];
 
-/// A rule for a setting of a bucket that exists.
-pub(super) const fn rule(
-    name: &'static str,
-    operations: &'static [&'static str],
-    judge: fn(&Query<'_>, &Value) -> Verdict,
-    stands: fn(&Query<'_>, &str) -> bool,
-) -> Restriction {
-    Restriction {
-        name,
-        operations,
-        resource_type: "AWS::S3::Bucket",
-        resource: |query, request| bucket_in(query, request).map(|bucket| bucket.name),
-        judge,
-        concerns: Concern::Setting,
-        stands,
-    }
-}
-
-/// A rule for single requests to a bucket that exists.
-pub(super) const fn request_rule(
-    name: &'static str,
-    operations: &'static [&'static str],
-    judge: fn(&Query<'_>, &Value) -> Verdict,
-) -> Restriction {
-    Restriction { concerns: Concern::Request, ..rule(name, operations, judge, exists) }
+/// A rule for requests to a bucket that exists.
+pub(super) const fn rule(operations: &'static [&'static str], judge: fn(&Query<'_>, &Value) -> Verdict) -> Restriction {
+    Restriction::new(operations, judge).only_if(|query, request| bucket_in(query, request).is_some())
 }
 
 fn bucket_named(query: &Query<'_>, name: &str) -> Option<Bucket> {
@@ -113,10 +68,6 @@ fn bucket_named(query: &Query<'_>, name: &str) -> Option<Bucket> {
 
 pub(super) fn bucket_in(query: &Query<'_>, request: &Value) -> Option<Bucket> {
     bucket_named(query, request["Bucket"].as_str()?)
-}
-
-pub(super) fn exists(query: &Query<'_>, name: &str) -> bool {
-    bucket_named(query, name).is_some()
 }
 
 /// A stored setting, or null.

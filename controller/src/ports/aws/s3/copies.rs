@@ -4,7 +4,6 @@ use std::ops::Range;
 use std::pin::pin;
 
 use drydock_controller_hooks::storage::buckets::{invalid_argument, precondition_failed};
-use drydock_model::error::Origin;
 use drydock_wire::s3::checksum::{DEFAULT_ALGORITHM, checksums};
 use futures_util::TryStreamExt as _;
 use percent_encoding::percent_decode_str;
@@ -12,7 +11,7 @@ use serde_json::{Value, json};
 
 use super::super::failure::Failure;
 use super::super::streams::{self, parameter};
-use super::objects::{blobs, came_in_parts, keep, tolerate, unchanged_by};
+use super::objects::{blobs, came_in_parts, keep, unchanged_by};
 use super::payload::Payload;
 use super::{Call, refused};
 
@@ -53,16 +52,7 @@ async fn read_source(call: &Call<'_>, header: &str) -> Result<(Value, Value), Fa
 /// Adds what the state needs to know about the source to the request.
 pub(super) async fn prepare(call: &mut Call<'_>) -> Result<(), Failure> {
     let header = call.members["CopySource"].as_str().unwrap_or_default().to_owned();
-    let (mut source, object) = match read_source(call, &header).await {
-        // Releases took a plus sign literally.
-        Err(failure) if failure.exception() == "NoSuchKey" && header.contains('+') => {
-            let found = read_source(call, &header.replace('+', "%2B")).await.map_err(|_| failure)?;
-            let message = "The specified key does not exist. A plus sign in the source of a copy stands for a space.";
-            tolerate(call, drydock_kit::refused(Origin::missing(&header), "NoSuchKey", message))?;
-            found
-        }
-        found => found?,
-    };
+    let (mut source, object) = read_source(call, &header).await?;
     if let Some(condition) = unchanged_by(call, ("CopySource", "x-amz-copy-source-"), &object)? {
         return Err(precondition_failed(&condition).into());
     }
@@ -112,8 +102,7 @@ fn copied_range(call: &Call<'_>, size: u64) -> Result<Range<u64>, Failure> {
         )
     };
     if header.ends_with('-') || header.starts_with("bytes=-") {
-        let range = streams::range(header, size).filter(|range| !range.is_empty()).ok_or_else(malformed)?;
-        return tolerate(call, malformed()).map(|()| range);
+        return Err(malformed().into());
     }
     let range = streams::range(header, u64::MAX).ok_or_else(malformed)?;
     if range.start >= size {

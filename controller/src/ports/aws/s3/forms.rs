@@ -62,7 +62,7 @@ pub(super) async fn upload(
     // `admit` has refused a policy without a signature.
     pages::check(&call, || match fields.contains_key("policy") {
         true => Signature::with_token(port, fields.get(TOKEN).map(String::as_str)),
-        false => Signature::in_head(port, head, path),
+        false => Signature::in_head(port, head),
     })?;
     objects::keep(&mut call, payload_of(&fields)?, file(form, sizes)).await?;
     let stored = call.finish().await?;
@@ -122,7 +122,7 @@ async fn admit(
         // A signature in the URL or in a header wouldn't cover the key.
         return Err(refused("AccessDenied", "Access Denied"));
     } else {
-        return Ok((super::sender(port, head, OPERATION, path).await?, 0..=BLOB_BYTES_MAX));
+        return Ok((super::sender(port, head, path).await?, 0..=BLOB_BYTES_MAX));
     };
     let caller = claim.signer(port, head, fields.get(TOKEN).map(String::as_str), None).await?;
     // No SDK signs a text that isn't Base64, so such a policy was damaged afterwards.

@@ -190,9 +190,9 @@ fn response_of(port: &Port, head: &Parts, answer: Answer) -> Response {
 }
 
 /// Like [`caller`], for the requests to a bucket, which may also be presigned or unsigned.
-async fn sender(port: &Port, head: &Parts, operation: &str, path: &str) -> Result<Caller, Failure> {
+async fn sender(port: &Port, head: &Parts, path: &str) -> Result<Caller, Failure> {
     if let Some(url) = presigned::Url::of(head) {
-        return Box::pin(url.signer(port, operation, path)).await;
+        return Box::pin(url.signer(port, path)).await;
     }
     let caller = caller(port, head, false).await?;
     if !head.headers.contains_key(header::AUTHORIZATION) {
@@ -200,8 +200,7 @@ async fn sender(port: &Port, head: &Parts, operation: &str, path: &str) -> Resul
         let bucket = route::bucket(path);
         core.catch_up().await;
         if buckets::is_private(&Query::new(&core.view.now().state, &core.scope), bucket) {
-            let error = drydock_kit::refused(Aws, "AccessDenied", "Access Denied");
-            core.host().tolerate(&core.scope, &buckets::ANONYMOUS, &format!("s3:{operation}"), bucket, error)?;
+            return Err(refused("AccessDenied", "Access Denied"));
         }
     }
     Ok(caller)
@@ -271,7 +270,7 @@ async fn carry_out(
     upload: Upload,
 ) -> Result<Response, Failure> {
     let core = &port.core;
-    let caller = sender(port, head, operation, path).await?;
+    let caller = sender(port, head, path).await?;
     if upload.is_missing() {
         return Err(Interrupted::NotAsSigned.into());
     }
@@ -282,7 +281,7 @@ async fn carry_out(
     };
     let members = members(port, service.model(), operation, head, path, &body)?;
     let mut call = Call::authorized(port, (service, operation), head, caller, members)?;
-    pages::check(&call, || pages::Signature::in_head(port, head, path))?;
+    pages::check(&call, || pages::Signature::in_head(port, head))?;
     match (operation, upload) {
         (_, Some(upload)) => objects::take(&mut call, upload).await?,
         ("GetObject" | "HeadObject", _) => return objects::give(&call).await,

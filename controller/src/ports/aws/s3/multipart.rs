@@ -9,7 +9,7 @@ use drydock_wire::s3::checksum::{DEFAULT_ALGORITHM, checksums, composite, full_o
 use serde_json::{Value, json};
 
 use super::super::failure::Failure;
-use super::objects::{invalid_request, tolerate};
+use super::objects::invalid_request;
 use super::payload::{Payload, etag_of_parts};
 use super::{Call, refused};
 
@@ -39,7 +39,7 @@ pub(super) async fn prepare_part(call: &mut Call<'_>, payload: &mut Payload) -> 
             let message = format!(
                 "Checksum Type mismatch occurred, expected checksum Type: {expected}, actual checksum Type: {actual}"
             );
-            tolerate(call, invalid_request(message))?;
+            return Err(invalid_request(message).into());
         }
     }
     Ok(())
@@ -87,11 +87,11 @@ fn check_type(call: &Call<'_>, upload: &Value) -> Result<(), Failure> {
     if call.members["ChecksumType"].as_str().is_none_or(|asked| Some(asked) == kind) {
         return Ok(());
     }
-    let error = invalid_request(format!(
+    Err(invalid_request(format!(
         "The upload was created using the {} checksum mode. The complete request must use the same checksum mode.",
         kind.unwrap_or("null")
-    ));
-    if kind.is_some() { Err(error.into()) } else { tolerate(call, error) }
+    ))
+    .into())
 }
 
 /// The stored part that an item of the request means, if it has the ETag and the checksums that the item says.
@@ -115,12 +115,9 @@ fn verified<'a>(
             }
             _ => invalid(),
         };
-        if part["Checksum"][format!("Checksum{name}")] != *sum {
-            return Err(error().into());
-        }
         // S3 forgets a part's checksum in any other algorithm than the upload's.
-        if name != algorithm.unwrap_or(DEFAULT_ALGORITHM) {
-            tolerate(call, error())?;
+        if part["Checksum"][format!("Checksum{name}")] != *sum || name != algorithm.unwrap_or(DEFAULT_ALGORITHM) {
+            return Err(error().into());
         }
     }
     match algorithm.filter(|_| upload["ChecksumType"] == COMPOSITE) {
@@ -163,7 +160,7 @@ fn of_object(call: &Call<'_>, upload: &Value, parts: &[&Value]) -> Result<Value,
         }
         // S3 takes a checksum without a type as composite, if the algorithm has that type.
         if kind == FULL_OBJECT && algorithm != DEFAULT_ALGORITHM && call.members["ChecksumType"].is_null() {
-            tolerate(call, mismatch())?;
+            return Err(mismatch().into());
         }
     }
     Ok(json!({ field: shown, "ChecksumType": kind }))

@@ -8,7 +8,7 @@ use axum::http::{HeaderName, HeaderValue, StatusCode};
 use axum::response::Response;
 use bytes::Bytes;
 use drydock_controller_hooks::host::blobs::BlobError;
-use drydock_controller_hooks::storage::buckets::{TRANSFER, invalid_argument, precondition_failed};
+use drydock_controller_hooks::storage::buckets::{invalid_argument, precondition_failed};
 use drydock_kit::AwsError;
 use drydock_kit::Origin::Aws;
 use drydock_kit::blobs::{BLOB_BYTES_MAX, Blob};
@@ -27,13 +27,6 @@ use super::{Call, fields, multipart, refused};
 const OVERRIDDEN: [&str; 6] =
     ["CacheControl", "ContentDisposition", "ContentEncoding", "ContentLanguage", "ContentType", "Expires"];
 
-/// Reports a request that S3 refuses and a release accepted. Fails under the setting `like_aws`.
-pub(super) fn tolerate(call: &Call<'_>, error: AwsError) -> Result<(), Failure> {
-    let operation = format!("s3:{}", call.operation);
-    let bucket = call.members["Bucket"].as_str().unwrap_or_default();
-    Ok(call.port.core.host().tolerate(&call.caller.scope, &TRANSFER, &operation, bucket, error)?)
-}
-
 pub(super) fn invalid_request(message: impl Into<String>) -> AwsError {
     drydock_kit::refused(Aws, "InvalidRequest", message)
 }
@@ -46,10 +39,10 @@ pub(super) async fn take(call: &mut Call<'_>, upload: Upload) -> Result<(), Fail
         return Err(BlobError::TooLarge.into());
     }
     if checksums(&call.members).count() > 1 {
-        tolerate(
-            call,
-            invalid_request("Expecting a single x-amz-checksum- header. Multiple checksum Types are not allowed."),
-        )?;
+        return Err(invalid_request(
+            "Expecting a single x-amz-checksum- header. Multiple checksum Types are not allowed.",
+        )
+        .into());
     }
     let payload = Payload::of(headers)?;
     let parts = Body::new(upload).into_data_stream().map_err(|error| {
@@ -97,7 +90,9 @@ fn check_overrides(call: &Call<'_>) -> Result<(), Failure> {
     ] {
         if let Some(value) = call.members[field].as_str().filter(|value| value.chars().any(|letter| letter > '\u{ff}'))
         {
-            tolerate(call, invalid_argument(parameter, value, "Header value cannot be represented using ISO-8859-1."))?;
+            return Err(
+                invalid_argument(parameter, value, "Header value cannot be represented using ISO-8859-1.").into()
+            );
         }
     }
     Ok(())
@@ -180,7 +175,7 @@ fn asked_range(call: &Call<'_>, object: &Value, blobs: &[Blob], size: u64) -> Re
         return Ok(range);
     };
     if asked.is_some() {
-        tolerate(call, invalid_request("Cannot specify both Range header and partNumber query parameter"))?;
+        return Err(invalid_request("Cannot specify both Range header and partNumber query parameter").into());
     }
     let sizes: Vec<u64> = if came_in_parts(object) { blobs.iter().map(|blob| blob.size).collect() } else { vec![size] };
     let Some((length, before)) = usize::try_from(number).ok().and_then(|count| sizes.get(..count)?.split_last()) else {

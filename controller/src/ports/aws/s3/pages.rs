@@ -4,7 +4,7 @@
 //! a signature together with its own place on this machine, or a policy or an ACL for everybody. Embedding an object counts as reading
 //! it, because the page learns an image's size, applies a style and runs a script.
 
-use axum::http::header::{AUTHORIZATION, ORIGIN};
+use axum::http::header::AUTHORIZATION;
 use axum::http::request::Parts;
 use drydock_access::agents;
 use drydock_controller_hooks::storage::buckets;
@@ -44,10 +44,8 @@ impl Signature {
     }
 
     /// The signature in a request's URL or headers.
-    pub(super) fn in_head(port: &Port, head: &Parts, path: &str) -> Self {
+    pub(super) fn in_head(port: &Port, head: &Parts) -> Self {
         match Url::of(head) {
-            // Without an `Origin`, no CORS rule has admitted the page, so an expired URL isn't tolerated.
-            Some(url) if !head.headers.contains_key(ORIGIN) && url.is_flawed(port, path) => Self::Absent,
             Some(url) => Self::with_token(port, url.get(TOKEN)),
             None if head.headers.contains_key(AUTHORIZATION) => Self::with_token(port, header(&head.headers, TOKEN)),
             None => Self::Absent,

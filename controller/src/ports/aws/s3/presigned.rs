@@ -10,7 +10,6 @@ use axum::http::request::Parts;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use drydock_controller_hooks::host::caller::Caller;
-use drydock_controller_hooks::storage::buckets::PRESIGNED_URL;
 use drydock_kit::Origin::Aws;
 use drydock_kit::{AwsError, Millis, hex, refused, timestamp};
 use drydock_wire::{scope, signature};
@@ -153,25 +152,12 @@ impl<'a> Url<'a> {
         if is_version_4 { self.version_4(now) } else { self.version_2(path, now) }
     }
 
-    /// Whether it is malformed, or has expired.
-    pub(super) fn is_flawed(&self, port: &Port, path: &str) -> bool {
-        !matches!(self.read(port, path), Ok((_, None)))
-    }
-
-    /// The signer. Releases accepted any URL on an open port, so a flaw there is refused only under the setting `like_aws`.
-    pub(super) async fn signer(&self, port: &Port, operation: &str, path: &str) -> Result<Caller, Failure> {
-        let core = &port.core;
-        let (claim, flaw) = match self.read(port, path) {
-            Ok(read) => read,
-            Err(error) if port.gate.wants_signatures(core) => return Err(error.into()),
-            Err(error) => (Claim::default(), Some(error)),
-        };
+    /// The signer, unless the URL is malformed or has expired.
+    pub(super) async fn signer(&self, port: &Port, path: &str) -> Result<Caller, Failure> {
+        let (claim, flaw) = self.read(port, path)?;
         let flaw = flaw.or_else(|| self.head.uri.query().is_some_and(has_disguised_name).then(|| claim.mismatch()));
         let caller = claim.signer(port, self.head, self.get(TOKEN), flaw.as_ref()).await?;
-        if let Some(flaw) = flaw {
-            core.host().tolerate(&core.scope, &PRESIGNED_URL, &format!("s3:{operation}"), route::bucket(path), flaw)?;
-        }
-        Ok(caller)
+        flaw.map_or(Ok(caller), |flaw| Err(flaw.into()))
     }
 
     /// All values of a header, joined as for a signature.

@@ -1,8 +1,6 @@
 //! The exact permissions of some requests.
 
 use drydock_kit::authorization::Permission;
-use drydock_state::Command;
-use drydock_state::row::Settings;
 use drydock_world::{World, scope};
 use serde_json::json;
 
@@ -99,14 +97,12 @@ fn requests_need_the_actions_and_resources_that_aws_documents() {
 }
 
 #[test]
-fn the_version_null_needs_the_action_for_versions_only_like_aws() {
-    let mut world = crate::world();
+fn the_version_null_needs_the_action_for_versions() {
+    let world = crate::world();
     let action = |world: &World, version: &str| {
         let request = json!({ "Bucket": "files", "Key": "a", "VersionId": version });
         Permission::of(&world.state, &scope(), "s3", "DeleteObject", &request).action
     };
-    assert_eq!(action(&world, "null"), "s3:DeleteObject");
     assert_eq!(action(&world, "abc"), "s3:DeleteObjectVersion");
-    world.apply(Command::PutSettings(Settings { like_aws: true, ..*world.state.settings() }));
     assert_eq!(action(&world, "null"), "s3:DeleteObjectVersion");
 }

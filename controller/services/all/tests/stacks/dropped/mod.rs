@@ -216,16 +216,15 @@ fn an_api_can_drop_its_quick_route_and_take_it_back() {
 }
 
 #[test]
-fn a_table_that_drops_its_throughput_is_refused_only_like_aws() {
+fn a_table_that_drops_its_throughput_is_refused() {
     let fixtures = Fixtures::load();
     let case = fixtures.case("Table");
     let set = Trial::new(&case).unwrap().plain;
     let mut properties = case.properties.clone();
     properties["BillingMode"] = "PROVISIONED".into();
-    deploy(&like_aws(&set), "UpdateStack", &case.template(Some(&properties))).unwrap();
-    properties.as_object_mut().unwrap().remove("ProvisionedThroughput");
     deploy(&set, "UpdateStack", &case.template(Some(&properties))).unwrap();
-    let reason = deploy(&like_aws(&set), "UpdateStack", &case.template(Some(&properties))).err().unwrap();
+    properties.as_object_mut().unwrap().remove("ProvisionedThroughput");
+    let reason = deploy(&set, "UpdateStack", &case.template(Some(&properties))).err().unwrap();
     assert!(reason.contains("ProvisionedThroughput must be specified"), "{reason}");
 }
 

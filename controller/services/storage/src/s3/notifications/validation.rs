@@ -7,8 +7,8 @@ use drydock_kit::{AwsError, Query, Restriction, refused};
 use serde::Deserialize as _;
 use serde_json::{Value, json};
 
-use super::super::setting_rules::{bucket_in, has, invalid_argument, malformed, rule};
-use super::super::settings::{NOTIFICATION, name_rules};
+use super::super::setting_rules::{bucket_in, invalid_argument, malformed, rule};
+use super::super::settings::name_rules;
 use super::configuration::{Configuration, Rule};
 use super::delivery::Destination;
 
@@ -43,10 +43,7 @@ const EVENTS: [(&str, &[&str]); 13] = [
     ),
 ];
 
-pub(crate) static RESTRICTION: Restriction =
-    rule("s3-notification", &["s3:PutBucketNotificationConfiguration"], judge, |query, name| {
-        has(query, name, &NOTIFICATION)
-    });
+pub(crate) static RESTRICTION: Restriction = rule(&["s3:PutBucketNotificationConfiguration"], judge);
 
 /// Gives each rule an id and spells the names of its filters as AWS returns them.
 pub(in super::super) fn normalize(given: &mut Members) -> Result<(), AwsError> {
