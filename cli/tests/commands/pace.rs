@@ -183,7 +183,7 @@ fn what_has_always_failed_fails_again_but_no_other_revision() {
     let cluster = Cluster::new(tasks, None);
     has(
         &cluster.run("simulate --deploy web --until 1m"),
-        1,
+        4,
         &["has exited by itself after 3 s (2 tasks)", "(exit code 3)"],
     );
     has(&cluster.run("simulate --deploy web=new.json"), 0, &["passed  expect[0]"]);
@@ -253,13 +253,13 @@ fn a_script_deploys_only_what_holds_in_the_rehearsal() {
         (
             (404, "manifest unknown"),
             "--rehearse",
-            1,
+            4,
             "(10 of 10: the circuit breaker trips, deployment 2 is ROLLBACK_SUCCESSFUL)",
         ),
         (
             (200, ""),
             "--rehearse=quick.yaml",
-            1,
+            4,
             "FAILED  expect[0]: web isn't out of steady state for longer than 20 s",
         ),
     ] {

@@ -93,8 +93,8 @@ async fn presigned_urls_and_unusual_headers_work(member: &Member) -> Result<()> 
     let form = "Content-Type: multipart/form-data; boundary=a";
     for (first, headers, status, part) in [
         (
-            &*format!("PUT {url}&content-type=text%2Fplain&x-amz-meta-a=b%20c"),
-            &["X-Amz-Meta-Who: Zo\u{eb}", "Content-Disposition: attachment; filename=r\u{e9}sum\u{e9}"][..],
+            &*format!("PUT {url}&content-type=text%2Fplain&x-amz-meta-a=b%20c&x-amz-meta-who=Zo%C3%AB"),
+            &["Content-Disposition: attachment; filename=r\u{e9}sum\u{e9}"][..],
             200,
             "",
         ),

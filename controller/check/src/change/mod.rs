@@ -149,6 +149,14 @@ impl Step {
         }
     }
 
+    /// Whether a known limit refuses this step. Its finding says more than the service's own refusal.
+    #[must_use]
+    pub fn breaks_a_limit(&self) -> bool {
+        let mut report = Report::default();
+        limits::examine(self, &mut report);
+        report.into_findings().iter().any(|finding| finding.name == REFUSED.name)
+    }
+
     /// The finding for AWS's refusal of this step.
     pub fn refusal(&self, message: &str) -> Draft {
         let verb = match self.action {

@@ -220,7 +220,7 @@ impl<'a> Versions<'a> {
         let logical_id = &step.resource.logical_id;
         let Some((blame, message)) = new.record.refusals.get(logical_id) else { return };
         let others = [self.fresh.records.get(&new.outline.name), old.map(|old| old.record)];
-        if others.iter().flatten().any(|record| record.refusals.contains_key(logical_id)) {
+        if others.iter().flatten().any(|record| record.refusals.contains_key(logical_id)) || step.breaks_a_limit() {
             return;
         }
         // The unknown values didn't keep the resource from being created, so only a refusal that names one can be due to them.

@@ -48,6 +48,7 @@ pub(crate) static OF_GROUP: Restriction =
     after!(check_permissions, PolicyRule { operations: &["iam:PutGroupPolicy"], ..SESSION_RULE });
 
 fn judge(rule: &PolicyRule, released: fn(&str) -> Result<(), AwsError>, request: &Value) -> Result<(), AwsError> {
-    (rule.policy)(request).map_or(Ok(()), |policy| released(&policy))?;
+    // An empty policy breaks the model, which has errors of its own.
+    (rule.policy)(request).filter(|policy| !policy.is_empty()).map_or(Ok(()), |policy| released(&policy))?;
     rule.judge(request)
 }

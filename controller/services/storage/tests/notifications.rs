@@ -240,7 +240,7 @@ fn the_validation_of_destinations_gives_a_reason_for_each_unless_it_is_skipped()
     let query = Query::new(&world.state, &world.scope);
     let function = "arn:aws:lambda:eu-west-1:123456789012:function:resize";
     let mut configuration = to_queue(QUEUE);
-    configuration["TopicConfigurations"] = json!([{ "TopicArn": TOPIC, "Events": EVENTS }]);
+    configuration["TopicConfigurations"] = json!([{ "TopicArn": format!("{TOPIC}-gone"), "Events": EVENTS }]);
     configuration["LambdaFunctionConfigurations"] = json!([{ "LambdaFunctionArn": function, "Events": EVENTS }]);
     let mut request = json!({ "Bucket": "shop", "NotificationConfiguration": configuration });
     let fields = json!(validate_destinations(&query, &request, &|_, _| true).unwrap_err().fields);

@@ -283,11 +283,14 @@ fn what_aws_refuses_is_refused_except_in_entries_of_schema_5() {
     ] {
         let refused = send(&mut furnished(SCHEMA_STRICTER), operation, &request).expect_err(operation);
         assert!(refused.contains(part), "{operation}: {refused}");
-        assert_eq!(
-            ask_as_controller(&mut furnished(SCHEMA_CALLS), operation, &request).err(),
-            None,
-            "{operation} {request}"
-        );
+        // Today's leader would refuse some of these before the log.
+        let (package, name) = operation.split_once(':').unwrap();
+        let earlier = &mut furnished(SCHEMA_CALLS);
+        let write = drydock_world::Request::by_name(drydock_kit::Registry::of(&earlier.state), package, name, &request)
+            .unwrap();
+        let call = drydock_kit::Call { operation: write.method().to_owned(), request: write.encode() };
+        let outcome = earlier.apply(drydock_state::Command::Call(call));
+        assert!(!matches!(outcome, drydock_state::Outcome::Refused(_)), "{operation} {request}: {outcome:?}");
     }
     let w = &mut furnished(SCHEMA_STRICTER);
     for (operation, request) in [

@@ -79,6 +79,7 @@ async fn a_cors_rule_grants_a_page_no_permission() -> Result<()> {
     {
         gets(member, (first, &[SITE], ""), status).await?;
     }
+    expect(member, ("DELETE /uploads?ownershipControls", &[], ""), 204, "").await?;
     expect(member, ("PUT /uploads?acl", &["x-amz-acl: public-read"], ""), 200, "").await?;
     for (first, status) in [("GET /uploads", 200), ("GET /uploads/invoice", 403), ("PUT /uploads/a", 403)] {
         gets(member, (first, &[SITE], ""), status).await?;
