@@ -133,7 +133,6 @@ pub struct AwsPort {
     /// Address of another local cloud, as `http://127.0.0.1:5000`, that gets the requests for services that Drydock doesn't have.
     /// Absent: they are refused.
     #[serde(default)]
-    #[serde(alias = "beyond")]
     pub fallback_endpoint: Option<String>,
     /// Addresses for single services, by the names that the services have in signatures. They win over `fallback_endpoint`.
     #[serde(default)]

@@ -1,11 +1,10 @@
 //! What the operator sets up for the traffic, since the seventh edition of the nights: a load balancer with `jobs` behind it, and `shop`,
-//! whose deployments take turns between two target groups. Controllers of the first release know none of that, so it has to wait until
-//! all have the next one.
+//! whose deployments take turns between two target groups.
 
 use std::collections::BTreeMap;
 
 use drydock_proto::{ecs, elasticloadbalancingv2 as elb};
-use drydock_state::command::{Call, SCHEMA_CALLS};
+use drydock_state::command::Call;
 use drydock_state::{Command, State};
 use prost::Message;
 
@@ -28,11 +27,8 @@ const GROUPS: [&str; 3] = ["jobs", "blue", "green"];
 /// The services behind the load balancer.
 const SERVICES: [&str; 2] = ["jobs", "shop"];
 
-/// The next thing that is missing. `None`: all is there, or there can't be any load balancer yet.
+/// The next thing that is missing. `None`: all is there.
 pub(crate) fn missing(state: &State) -> Option<Command> {
-    if state.schema() < SCHEMA_CALLS {
-        return None;
-    }
     let is_alone = |name: &&str| {
         let mut all = state.all_services();
         all.any(|row| *row.name == **name && row.document.load_balancers.is_empty())

@@ -8,7 +8,7 @@ use drydock_model::status::InstanceStatus;
 use drydock_proto::ecs;
 use drydock_proto::ecs::SchedulingStrategy;
 use drydock_proto::ssm;
-use drydock_state::command::{ParameterChange, PutParameter, SCHEMA_CALLS};
+use drydock_state::command::{ParameterChange, PutParameter};
 use drydock_state::row::{FAST_DIVISOR, InstanceRow, Names, Sealed, Subnet};
 use drydock_state::{Command, Outcome, Settings, State};
 
@@ -389,7 +389,7 @@ impl World {
 
     /// Whether load balancers lead to all services that are to be behind one.
     pub(crate) fn is_balanced(&self) -> bool {
-        let can_be = self.state().is_some_and(|state| state.schema() >= SCHEMA_CALLS);
+        let can_be = self.state().is_some_and(|state| state.epoch() > 0);
         self.plan.edition < 7 || (can_be && self.unbalanced().is_none())
     }
 

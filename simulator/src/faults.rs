@@ -343,8 +343,7 @@ impl World {
                 self.errands.push_back(Errand::Drain(name.clone()));
                 self.at(time, Event::Drained(name));
             }
-            // Where members are of the first release its time goes ahead with the clocks, and what waits ends.
-            5 if self.plan.edition > 4 && !self.plan.spares(Fault::Jump) && !self.is_of_first_release() => {
+            5 if self.plan.edition > 4 && !self.plan.spares(Fault::Jump) => {
                 self.bad_clocks();
             }
             6 if self.plan.edition > 4 && !self.plan.spares(Fault::Sleep) => {

@@ -1,7 +1,6 @@
 //! The name that the operator gives to the service `jobs` in Cloud Map, since the tenth edition of the nights.
 
 use drydock_proto::ecs;
-use drydock_state::command::SCHEMA_CALLS;
 use drydock_state::{Command, State};
 use serde_json::{Value, json};
 
@@ -16,7 +15,7 @@ const CLOUD_MAP: &str = "servicediscovery";
 
 /// The next thing that is missing. `None` if all is there, or if there can't be any names yet.
 pub(crate) fn missing(state: &State) -> Option<Command> {
-    let mut services = state.all_services().filter(|_| state.schema() >= SCHEMA_CALLS);
+    let mut services = state.all_services();
     services.find(|row| *row.name == *SERVICE && row.document.service_registries.is_empty())?;
     let Some(namespace) = find(state, "Namespaces", NAMESPACE, "Id") else {
         return Some(call("CreatePrivateDnsNamespace", &json!({ "Name": NAMESPACE, "Vpc": "vpc-1" })));

@@ -2,7 +2,6 @@
 
 use drydock_kit::proto::recorded::{Answer, WriteResourceRequest};
 use drydock_proto::Operation as _;
-use drydock_state::command::SCHEMA_STRICTER;
 use drydock_state::{Command, Outcome};
 use prost::Message as _;
 use serde_json::{Value, json};
@@ -50,7 +49,7 @@ pub(crate) fn planted(bug: Option<Bug>, command: &Command) -> Option<Command> {
 impl World {
     /// A client of the queue makes its next call. A message's body starts with its group.
     pub(crate) fn use_queue(&mut self, at: usize, pause: u64) {
-        if self.clients[at].rests || self.state().is_none_or(|state| state.schema() < SCHEMA_STRICTER) {
+        if self.clients[at].rests || self.state().is_none_or(|state| state.epoch() == 0) {
             return self.at(pause, Event::Think(at));
         }
         let last = self.clients[at].outcome.as_ref().and_then(response);

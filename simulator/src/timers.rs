@@ -225,7 +225,7 @@ fn propose_with_bug(bug: Option<Bug>, operation: &str, due: &Due, command: Comma
 }
 
 fn propose_for(due: &Due, command: Result<Command, AwsError>, sight: &Sight<'_>) -> Next {
-    due.command(sight.state, command.map_err(Into::into)).map_or(Next::Again, |command| propose(command, sight))
+    propose(due.command(command.map_err(Into::into)), sight)
 }
 
 fn propose(command: Command, sight: &Sight<'_>) -> Next {

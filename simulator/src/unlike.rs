@@ -1,7 +1,7 @@
-//! Controllers that aren't alike: the file of one has another key for secrets than the others', or its program is of an earlier release.
+//! Controllers that aren't alike: the file of one has another key for secrets than the others', or its program is of the previous release.
 
 use drydock_state::State;
-use drydock_state::command::{SCHEMA, SCHEMA_ACCOUNTS, SCHEMA_FIRST_RELEASE};
+use drydock_state::command::{SCHEMA, SCHEMA_RELEASED};
 
 use crate::controller::{Controller, RIGHT_KEY};
 use crate::world::World;
@@ -46,12 +46,6 @@ impl World {
         Ok(())
     }
 
-    /// Whether the state is one that the first release can read, since some controllers are of it, or were a moment ago.
-    pub(crate) fn is_of_first_release(&self) -> bool {
-        let meets = self.controllers.values().any(|one| one.has_releases);
-        meets && self.state().is_none_or(|state| state.schema() < SCHEMA_ACCOUNTS)
-    }
-
     /// One machine gets the next release's program, or the earlier one's again, as docs/operations/clusters.md says it: once all others are up to
     /// date, and back only while another one is of the earlier release. Whether it did.
     pub(crate) fn change_program(&mut self) -> bool {
@@ -65,7 +59,7 @@ impl World {
         let Some(controller) = self.controllers.get_mut(&id) else { return false };
         controller.program = match (controller.reads < SCHEMA, another) {
             (true, _) => SCHEMA,
-            (false, true) => SCHEMA_FIRST_RELEASE,
+            (false, true) => SCHEMA_RELEASED,
             (false, false) => return false,
         };
         let which = if controller.program == SCHEMA { "next" } else { "earlier" };

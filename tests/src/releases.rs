@@ -24,15 +24,6 @@ impl Release {
         self.folder.with_file_name(name)
     }
 
-    /// Whether the release's command line has this command, such as `trust`.
-    ///
-    /// # Errors
-    /// The release's list of commands can't be read.
-    pub fn has_command(&self, command: &str) -> Result<bool> {
-        let commands = std::fs::read_to_string(self.folder.join("commands.txt"))?;
-        Ok(commands.lines().any(|line| line.split(' ').next() == Some(command)))
-    }
-
     /// Unpacks the release's program into `folder`, and returns its path.
     ///
     /// # Errors
@@ -65,6 +56,23 @@ pub fn all() -> Result<Vec<Release>> {
     ensure!(!found.is_empty(), "{} has no subfolder with a release", parent.display());
     found.sort_by(|a, b| a.name.cmp(&b.name));
     Ok(found)
+}
+
+/// The only release that runs beside this build.
+///
+/// # Errors
+/// The folder of releases lacks it.
+pub fn previous() -> Result<Release> {
+    named("57737d3c")
+}
+
+/// All releases before that one.
+///
+/// # Errors
+/// The folder can't be read.
+pub fn older() -> Result<Vec<Release>> {
+    let previous = previous()?;
+    Ok(all()?.into_iter().filter(|release| release.name != previous.name).collect())
 }
 
 /// The release of a commit.

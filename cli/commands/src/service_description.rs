@@ -135,7 +135,7 @@ pub fn description(service: &Service, beside: &Beside, room: Room, colour: bool)
         }
         lines.extend(waits);
         lines.extend(drydock_words::scaling::lines(explained));
-        lines.extend(drydock_words::warnings::lines(explained));
+        lines.extend(drydock_words::findings::lines(&explained.findings, drydock_words::findings::Detail::Brief));
         lines.extend(given_up(explained));
         lines.extend(what_failed(explained, &beside.log));
     }

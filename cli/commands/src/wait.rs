@@ -18,11 +18,10 @@ use drydock_proto::ecs::{
 };
 use drydock_words::event::is_routine;
 use drydock_words::failure::{failure_line, of_task, task_failure_lines};
-use drydock_words::findings::is_failure;
+use drydock_words::findings::{self, is_failure};
 use drydock_words::fit::middle;
 use drydock_words::service::{given_up, is_held_up, wait_lines, what_failed};
 use drydock_words::task::task_text;
-use drydock_words::warnings;
 
 use super::service::{Wait, event_for_people, event_line};
 use super::{explain, service_deployment};
@@ -126,7 +125,7 @@ pub(super) async fn with_cause(context: &Context, service: &Service, text: Strin
         lines.extend(wait_lines(&answer));
     }
     answer.findings.retain(is_failure);
-    lines.extend(warnings::lines(&answer));
+    lines.extend(findings::lines(&answer.findings, findings::Detail::Brief));
     lines.extend(given_up(&answer));
     lines.extend(what_failed(&answer, &log));
     context.typed(&lines.join("\n"))
@@ -238,7 +237,7 @@ async fn tell_hold_up(context: &Context, name: &str, deployment: &str, start: In
     }
     if let Ok(mut checked) = explain::with_findings(context, name).await {
         checked.findings.retain(is_failure);
-        lines.extend(warnings::lines(&checked));
+        lines.extend(findings::lines(&checked.findings, findings::Detail::Brief));
     }
     context.screen.note(&format!("service {name} is held up:\n{}", lines.join("\n")));
     true

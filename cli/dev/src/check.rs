@@ -65,6 +65,10 @@ impl<'a> Examination<'a> {
         plan.notes.iter().for_each(|note| screen.note(&format!("note: {note}")));
         if let Some(name) = arguments.stack() {
             choose_stack(&mut plan.parts, name)?;
+        } else if let Some(Part { stack: Stack::CloudFormation(template), name: name @ None }) = plan.parts.last_mut()
+            && matches!(arguments.paths(), [path] if path.is_file() && path.file_name() == template.template.file_name())
+        {
+            *name = Some(check::DEFAULT_STACK.to_owned());
         }
         plan.account.id = arguments.account_id().map(str::to_owned).or(plan.account.id);
         plan.account.region = region.map(str::to_owned).or(plan.account.region);

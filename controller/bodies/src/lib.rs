@@ -17,7 +17,6 @@ use drydock_consensus::snapshot::Walk;
 use drydock_consensus::{Halt, SnapshotMeta, SnapshotSource};
 use drydock_state::State;
 use drydock_state::bodies::{BodyStore, MOVE_BYTES, Move, Moved, Place};
-use drydock_state::command::SCHEMA_FAIR_STORES;
 use drydock_state::damage::reading;
 
 pub use self::file::BodyFile;
@@ -64,16 +63,11 @@ impl SnapshotSource for WholeSnapshot {
 /// A snapshot that leaves the bodies in their file, if there are any.
 #[must_use]
 pub fn own_snapshot(state: &State) -> Box<dyn SnapshotSource> {
-    if !may_refer_to_file(state) || state.stored_bodies().next().is_none() {
+    if state.needs_migration() || state.stored_bodies().next().is_none() {
         return whole_snapshot(state);
     }
     let state = state.clone();
     Box::new(Walk::begin(state.applied_index(), move |take| state.export_locally().all(take)).local())
-}
-
-/// Until an upgrade is finished, the earlier release must be able to start on the folder.
-fn may_refer_to_file(state: &State) -> bool {
-    state.schema() >= SCHEMA_FAIR_STORES
 }
 
 enum Job {
@@ -176,7 +170,7 @@ impl Bodies {
         if !deletable.is_empty() {
             self.send(Job::Delete(deletable));
         }
-        waiting_bytes >= GARBAGE_BYTES_MAX || (self.is_snapshot_redundant && may_refer_to_file(state))
+        waiting_bytes >= GARBAGE_BYTES_MAX || (self.is_snapshot_redundant && !state.needs_migration())
     }
 
     /// Returns whether there is a thread for the job. Without one, bodies stay in memory, and garbage stays until the next start.

@@ -12,7 +12,6 @@ pub mod codedeploy;
 mod codepipeline;
 mod databases;
 pub mod dynamodb;
-mod ec2;
 pub mod edges;
 pub mod elb;
 pub mod holds;
@@ -74,7 +73,7 @@ impl Services {
         Self { traces: traces::Traces::new(traces), dynamodb: dynamodb::DynamoDb::new(data_folder), ..Self::default() }
     }
 
-    pub fn all(&self) -> [&dyn Hooks; 30] {
+    pub fn all(&self) -> [&dyn Hooks; 29] {
         [
             &self.certificates,
             &self.cloudwatch,
@@ -92,7 +91,6 @@ impl Services {
             &codedeploy::CodeDeploy,
             &codepipeline::Pipelines,
             &databases::Databases,
-            &ec2::Ec2,
             &mail::Mail,
             &edges::frontends::Certified,
             &edges::sign_in::PublicKeys,

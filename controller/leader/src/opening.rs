@@ -4,7 +4,7 @@
 use std::collections::VecDeque;
 
 use drydock_model::managed::Engines;
-use drydock_state::command::{SCHEMA_CALLS, SCHEMA_KEPT_DATA, SCHEMA_SEALED, SCHEMA_STRICTER};
+use drydock_state::command::SCHEMA_SEALED;
 use drydock_state::row::FAST_DIVISOR;
 use drydock_state::{Command, Settings, State};
 
@@ -63,19 +63,13 @@ impl Opening {
     #[must_use]
     pub fn new(state: &State, given: Given) -> Self {
         let is_new = state.epoch() == 0;
-        // Members of the first release wouldn't keep it.
-        let end_drains_early = given.end_drains_early.filter(|_| state.schema() >= SCHEMA_CALLS);
-        let if_all_keep = |setting: Option<bool>| setting.filter(|_| state.schema() >= SCHEMA_STRICTER);
         let lasting = Given {
-            quotas: given.quotas,
-            end_drains_early,
-            aws_endpoint_in_tasks: if_all_keep(given.aws_endpoint_in_tasks),
-            enforce_egress_rules: if_all_keep(given.enforce_egress_rules),
-            managed_engines: given.managed_engines.filter(|_| state.schema() >= SCHEMA_STRICTER),
-            like_aws: given.like_aws.filter(|_| state.schema() >= SCHEMA_KEPT_DATA),
-            skip_unsupported: given.skip_unsupported.filter(|_| state.schema() >= SCHEMA_KEPT_DATA),
+            healthy_after_ms: Some(state.settings().healthy_after_ms),
+            fast: false,
+            instance_lost_after_ms: Some(state.settings().instance_lost_after_ms),
+            // Members of the previous release wouldn't keep it.
             skips_delays: given.skips_delays.filter(|_| state.schema() >= SCHEMA_SEALED),
-            ..Given::of(state.settings())
+            ..given
         };
         let given = if is_new { given } else { lasting };
         // An earlier leader may have got as far as the settings: they aren't divided once more.
@@ -106,17 +100,6 @@ impl Opening {
             Fate::Applied { .. } => drop(self.left.pop_front()),
             // Where this controller no longer leads, its scope is about to end and the next leader does it.
             _ => self.not_before = now + RETRY_OVERLOADED_MS,
-        }
-    }
-}
-
-impl Given {
-    /// What changes nothing.
-    fn of(settings: &Settings) -> Self {
-        Self {
-            healthy_after_ms: Some(settings.healthy_after_ms),
-            instance_lost_after_ms: Some(settings.instance_lost_after_ms),
-            ..Self::default()
         }
     }
 }
@@ -180,10 +163,14 @@ mod tests {
     fn quotas_hold_in_a_cluster_that_is_not_new_and_nothing_else_does() {
         let quotas = Quotas { instances_a_cluster: Some(9), ..Quotas::default() };
         let given = Given { fast: true, healthy_after_ms: Some(7), quotas, ..Given::default() };
-        let now = Settings::default();
-        let lasting = |quotas| settings(now, Given { quotas, ..Given::of(&now) });
-        assert_eq!(lasting(given.quotas), Some(Settings { instances_a_cluster: 9, ..now }));
-        assert_eq!(lasting(Quotas::default()), None);
+        let mut state = State::default();
+        let scope = Scope { region: "us-east-1".to_owned(), account: "000000000000".to_owned() };
+        let (caller, command) = (super::CALLER.to_owned(), Command::NewEpoch);
+        let envelope = Envelope { epoch: 1, now_ms: 1, seed: 1, schema: SCHEMA, scope, caller, command };
+        assert_eq!(state.apply(1, 1, &envelope).map(|applied| applied.outcome), Ok(Outcome::Done));
+        let wanted = Settings { instances_a_cluster: 9, ..Settings::default() };
+        assert_eq!(Opening::new(&state, given).left, [Command::PutSettings(wanted), Command::NewEpoch]);
+        assert_eq!(Opening::new(&state, Given { quotas: Quotas::default(), ..given }).left, [Command::NewEpoch]);
     }
 
     #[test]

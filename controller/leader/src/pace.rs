@@ -121,12 +121,6 @@ impl Pace {
         self.told
     }
 
-    /// The state's time can't be set, since a member of the first release would read the log: it goes ahead with the wall clocks', as it
-    /// did there.
-    pub fn follow(&mut self) {
-        self.ahead = self.ahead.max(self.wall.unwrap_or_default());
-    }
-
     /// How far the state's time is ahead of the wall clocks', in milliseconds; `None` where that isn't known.
     #[must_use]
     pub fn off(&self, now: Moment) -> Option<i64> {

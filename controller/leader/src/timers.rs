@@ -9,7 +9,6 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use drydock_model::arn::Scope;
-use drydock_state::command::SCHEMA_STRICTER;
 use drydock_state::containment::catch;
 use drydock_state::key::ScopeId;
 use drydock_state::memo::Memo;
@@ -79,16 +78,11 @@ impl Due {
         state.document_row(&self.key).is_some_and(|row| row.version() == self.version)
     }
 
-    /// The command to propose, given the action's own command or the reason why the action is refused. Returns `None` if
-    /// the log's schema can't carry the refusal.
+    /// The command to propose, given the action's own command or the reason why the action is refused.
     #[must_use]
-    pub fn command(&self, state: &State, command: Result<Command, Refusal>) -> Option<Command> {
-        // Controllers of the previous release must be able to read the entry. The only timers that exist then are idempotent.
-        if state.schema() < SCHEMA_STRICTER {
-            return command.ok();
-        }
+    pub fn command(&self, command: Result<Command, Refusal>) -> Command {
         let (kind, name) = (self.key.kind.to_string(), self.key.name.to_string());
-        Some(Command::ForDocument(Box::new(ForDocument { kind, name, version: self.version, command })))
+        Command::ForDocument(Box::new(ForDocument { kind, name, version: self.version, command }))
     }
 }
 

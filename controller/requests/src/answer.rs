@@ -108,7 +108,7 @@ pub(crate) fn command(state: &State, scope: &Scope, mut request: Request, seed: 
         name_group_by_arn(state, scope, creation);
     }
     crate::stranding::check(state, scope, &request)?;
-    drydock_reconcile::command_for(state, scope, command_of_ecs(request, state.schema())?, seed)
+    drydock_reconcile::command_for(state, scope, command_of_ecs(request)?, seed)
 }
 
 /// A provider shows its group's ARN, even if it was given the name. A name that a provider already has is left as it is, so that the
@@ -124,23 +124,17 @@ fn name_group_by_arn(state: &State, scope: &Scope, request: &mut ecs::CreateCapa
     }
 }
 
-fn command_of_ecs(request: Request, schema: u32) -> Result<Command, AwsError> {
+fn command_of_ecs(request: Request) -> Result<Command, AwsError> {
     Ok(match request {
         Request::CreateCluster(mut request) => {
             leave_out_nothing(&mut request.service_connect_defaults);
             Command::CreateCluster(request)
         }
         Request::DeleteCluster(request) => Command::DeleteCluster(*request),
-        Request::UpdateCluster(mut request) => {
-            // In later schemas, an empty namespace removes the cluster's default.
-            if schema < drydock_state::command::SCHEMA_STRICTER {
-                leave_out_nothing(&mut request.service_connect_defaults);
-            }
-            Command::UpdateCluster(request)
-        }
+        Request::UpdateCluster(request) => Command::UpdateCluster(request),
         Request::UpdateClusterSettings(request) => Command::UpdateClusterSettings(*request),
         Request::CreateCapacityProvider(mut request) => {
-            // Only Managed Instances need the cluster, and earlier releases refuse other entries that have one.
+            // Only Managed Instances need the cluster, and `apply` refuses other entries that have one.
             if request.managed_instances_provider.is_none() {
                 request.cluster = None;
             }
@@ -201,7 +195,7 @@ fn complete_report(mut request: Box<ecs::SubmitTaskStateChangeRequest>) -> Box<e
     request
 }
 
-/// Empty defaults stand for none. The first release refuses an entry that has some.
+/// Empty defaults stand for none.
 fn leave_out_nothing(defaults: &mut Option<ecs::ClusterServiceConnectDefaultsRequest>) {
     defaults.take_if(|defaults| defaults.namespace.as_deref().is_none_or(str::is_empty));
 }

@@ -14,7 +14,6 @@ use drydock_model::arn::{Scope, short_name};
 use drydock_policy::Context;
 use drydock_proto::control::MissingPermission;
 use drydock_proto::raft::{Measurements, ObservedCall};
-use drydock_state::command::SCHEMA_STRICTER;
 use drydock_state::{DefinitionKey, State, TaskKey};
 
 use super::authorization::Objection;
@@ -136,8 +135,7 @@ pub(super) fn objection_to_role(
         known.at + DENIAL_RENEWAL_MS > core.clock.now_ms()
             && Attempt::recorded(&known, &Context::from_record(&known.context)).lack(&account, role).is_some()
     });
-    // Such a request must not end an upgrade.
-    if !is_known && core.next_schema() >= SCHEMA_STRICTER {
+    if !is_known {
         let resource = resource.chars().filter(|letter| !letter.is_control()).take(AUDIT_TEXT_CHARS_MAX).collect();
         let context = keys.to_record(DENIAL_KEYS_BYTES_MAX);
         tokio::spawn(remember(core.arc(), Denial { subject, action: action.to_owned(), resource, at: 0, context }));

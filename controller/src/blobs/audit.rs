@@ -9,7 +9,6 @@ use drydock_controller_hooks::host::errors::ApiError;
 use drydock_leader::copies::Missing;
 use drydock_proto::raft::ListMissingRequest;
 use drydock_proto::raft::blobs_client::BlobsClient;
-use drydock_state::command::SCHEMA_STRICTER;
 use futures_util::future::join_all;
 use futures_util::{StreamExt as _, stream};
 use tokio::sync::oneshot;
@@ -39,30 +38,13 @@ async fn missing_at(core: &Core, id: RaftId, min_index: u64) -> Option<BTreeSet<
         return missing_here(core, min_index).await;
     }
     let mut client = BlobsClient::new(core.links.channel(id)?);
-    let mut messages =
-        match client.list_missing(ListMissingRequest { fingerprint: hex(core.fingerprint), min_index }).await {
-            // An earlier release can't tell. As in that release, a controller that has caught up with the log counts as complete.
-            Err(status) if status.code() == Code::Unimplemented => {
-                return wait_for_log(core, id, min_index).await.then(BTreeSet::new);
-            }
-            answer => answer.ok()?.into_inner(),
-        };
+    let request = ListMissingRequest { fingerprint: hex(core.fingerprint), min_index };
+    let mut messages = client.list_missing(request).await.ok()?.into_inner();
     let mut missing = BTreeSet::new();
     while let Some(message) = messages.message().await.ok()? {
         missing.extend(message.digests);
     }
     Some(missing)
-}
-
-/// Waits until a peer has applied an entry of the log; `false` if it doesn't answer.
-async fn wait_for_log(core: &Core, id: RaftId, index: u64) -> bool {
-    while let Some(peer) = core.ask(id).await {
-        if peer.applied_index >= index {
-            return true;
-        }
-        tokio::time::sleep(BLOB_AUDIT_PAUSE_MIN).await;
-    }
-    false
 }
 
 /// The blobs to which the state referred when the membership was last looked at. Later blobs are stored by a majority of that membership,
@@ -166,10 +148,7 @@ async fn promote_next(core: &Core) -> Result<(), ApiError> {
         let begun = Instant::now();
         let mut missing = audit.ask(core, learners.clone()).await;
         if missing.0.values().any(|digests| !digests.is_empty()) {
-            // A voter of an earlier release would seem to hold even the blobs that are lost everywhere.
-            let mut voters = audit.members.voter_ids();
-            voters.retain(|id| !core.links.is_before(*id, SCHEMA_STRICTER));
-            missing.0.extend(audit.ask_voters(core, voters).await?.0);
+            missing.0.extend(audit.ask_voters(core, audit.members.voter_ids()).await?.0);
         }
         if let Some(&id) = learners.iter().find(|id| missing.may_promote(**id) && audit.is_current(core)) {
             tracing::info!(id, "promoting a learner that has caught up");

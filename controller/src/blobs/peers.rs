@@ -16,7 +16,7 @@ use drydock_proto::raft::{
 use futures_util::stream::{self, BoxStream, FuturesUnordered};
 use futures_util::{StreamExt as _, TryStreamExt as _};
 use tonic::transport::Channel;
-use tonic::{Code, Request, Response, Status, Streaming};
+use tonic::{Request, Response, Status, Streaming};
 
 use super::folder::Incoming;
 use super::{audit, blocking};
@@ -88,7 +88,6 @@ async fn ask_to_keep(channel: Channel, request: BlobRequest) -> Result<(), Strin
     for _ in 0..BLOB_TRIES_MAX {
         match tokio::time::timeout(BLOB_KEEP_MAX, client.keep(request.clone())).await {
             Ok(Ok(_)) => return Ok(()),
-            Ok(Err(status)) if status.code() == Code::Unimplemented => return Err("it has an older release".to_owned()),
             Ok(Err(status)) => status.message().clone_into(&mut why),
             Err(_) => return Err(format!("it took more than {BLOB_KEEP_MAX:?}")),
         }

@@ -4,14 +4,21 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use drydock_proto::control::{Edge, ListenerPlace};
+use drydock_proto::control::{Edge, ListenerPlace, ServiceProblem};
 use drydock_proto::edge::{Hello, Served};
 use drydock_state::balancing::target_name;
 
 /// What this controller knows of edges; clones share it.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Edges {
-    known: Arc<Mutex<BTreeMap<u64, Edge>>>,
+    known: Arc<Mutex<BTreeMap<u64, Known>>>,
+}
+
+#[derive(Debug)]
+struct Known {
+    edge: Edge,
+    /// Edges up to release 0.5.0 report no version, so the previous release can't be told from older ones.
+    is_outdated: bool,
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -24,13 +31,27 @@ impl Edges {
         let mut known = lock(&self.known);
         let place = known.last_key_value().map_or(0, |(last, _)| last + 1);
         let edge = Edge { id: hello.edge_id, machine: hello.machine, controller, ..Edge::default() };
-        known.insert(place, edge);
+        known.insert(place, Known { edge, is_outdated: hello.version.is_empty() });
         EdgeSession { place, edges: self.clone() }
     }
 
     /// All of them.
     pub(crate) fn all(&self) -> Vec<Edge> {
-        lock(&self.known).values().cloned().collect()
+        lock(&self.known).values().map(|known| known.edge.clone()).collect()
+    }
+
+    /// A warning for each edge of an earlier release.
+    pub(crate) fn problems(&self) -> Vec<ServiceProblem> {
+        let warning = |known: &Known| ServiceProblem {
+            kind: "upgrade".to_owned(),
+            message: format!(
+                "The edge on {} runs an earlier release, and refuses the requests that need this one. Upgrade Drydock there.",
+                known.edge.machine
+            ),
+            is_fault: false,
+            resource: None,
+        };
+        lock(&self.known).values().filter(|known| known.is_outdated).map(warning).collect()
     }
 }
 
@@ -44,7 +65,7 @@ pub(crate) struct EdgeSession {
 impl EdgeSession {
     /// It says what it serves.
     pub(crate) fn serves(&self, served: Served) {
-        if let Some(edge) = lock(&self.edges.known).get_mut(&self.place) {
+        if let Some(Known { edge, .. }) = lock(&self.edges.known).get_mut(&self.place) {
             let places = served.places.into_iter();
             edge.table = served.number;
             let drained = served.draining.iter().filter(|one| one.requests == 0);
@@ -74,9 +95,27 @@ mod tests {
     use super::Edges;
 
     #[test]
+    fn only_an_edge_without_a_version_is_told_to_upgrade() {
+        let edges = Edges::default();
+        let greet = |machine: &str, version: &str| {
+            edges.greet(Hello { machine: machine.into(), version: version.into(), ..Hello::default() }, "c".into())
+        };
+        let (old, _new) = (greet("old", ""), greet("new", "0.6.0"));
+        let problems = edges.problems();
+        assert!(problems.len() == 1 && problems[0].message.starts_with("The edge on old runs"), "{problems:?}");
+        drop(old);
+        assert_eq!(edges.problems(), []);
+    }
+
+    #[test]
     fn an_edge_is_known_while_its_session_lasts() {
         let edges = Edges::default();
-        let hello = |id: &str| Hello { edge_id: id.into(), machine: "here".into(), takes_changes: true };
+        let hello = |id: &str| Hello {
+            edge_id: id.into(),
+            machine: "here".into(),
+            takes_changes: true,
+            version: "0.6.0".into(),
+        };
         let (first, second) = (edges.greet(hello("a"), "one".into()), edges.greet(hello("a"), "one".into()));
         second.serves(Served { number: 3, places: vec![Place::default()], ..Served::default() });
         drop(first);

@@ -109,11 +109,7 @@ impl<'a> Explainer<'a> {
             dependencies: found.dependencies.iter().map(|of| dependency(of, arns)).collect(),
             last_failure: found.failure.as_ref().and_then(|failure| self.failure(failure)),
             unwell_targets: survey.unwell_targets(row),
-            split_file_systems: survey.split_file_systems(row),
-            recorded_dependencies: survey.recorded_dependencies(row),
-            missing_rules: self.examination.map(|check| check.missing_rules(row.key)).unwrap_or_default(),
             auto_scaling: self.auto_scaling(&arns.service(&row.name)),
-            missing_permissions: self.missing_permissions(row).unwrap_or_default(),
             findings: self.examination.map(|check| check.about(&[arns.service(&row.name)])).unwrap_or_default(),
             checked: self.examination.is_some(),
         })
@@ -122,14 +118,6 @@ impl<'a> Explainer<'a> {
     fn missing_rules(&self, task: &TaskRow) -> Vec<control::MissingRule> {
         let revision = task.service.map(|owner| owner.service.revision(owner.revision));
         self.examination.zip(revision).map(|(check, revision)| check.blocked_balancers(revision)).unwrap_or_default()
-    }
-
-    fn missing_permissions(&self, service: &ServiceRow) -> Option<Vec<control::MissingPermission>> {
-        let primary = self.state.deployment(service.primary_key());
-        let revision = primary.and_then(|row| self.state.revision(service.key.revision(row.target_revision)));
-        let of_task = || Some(&self.state.live_tasks_of(service.key).next()?.definition);
-        let definition = revision.map(|revision| &revision.definition).or_else(of_task)?;
-        Some(task_roles::missing(self.state, self.scope, definition, denials::definition_role(self.state, definition)))
     }
 
     fn auto_scaling(&self, service_arn: &str) -> Option<control::AutoScalingExplanation> {
@@ -190,7 +178,6 @@ impl<'a> Explainer<'a> {
             agent_connected: instance.is_some_and(|row| row.agent_connected),
             waits: found.waits.iter().map(|wait| waits.of_task(wait)).collect(),
             ending: found.ending.as_ref().map(ending),
-            missing_rules: self.missing_rules(row),
             missing_permissions: task_roles::missing(
                 self.state,
                 self.scope,

@@ -15,11 +15,11 @@ use crate::access::key_watch::told_by;
 use crate::blobs;
 use crate::core::Core;
 use crate::limits::{PROBLEMS_MAX, STALL_MIN, STATUS_PEER_MAX};
-use crate::membership::clock_watch;
 use crate::membership::members::MemberInfo;
 use crate::membership::peer_watch::PeerReport;
 use crate::membership::peers::hex;
 use crate::membership::peers::link::client;
+use crate::membership::{clock_watch, migration};
 use crate::replica::disk;
 
 /// This build.
@@ -56,7 +56,7 @@ impl Core {
             clock_ms: Some(self.clock.wall_ms()),
             removed: false,
             has_certificate: self.access.is_encrypted.load(std::sync::atomic::Ordering::Relaxed),
-            incidents: self.metrics.incidents.problems(&self.view.now().state),
+            incidents: [self.metrics.incidents.problems(&self.view.now().state), self.edges.problems()].concat(),
             disk_full: self.disk.is_full(),
             stalled: self.is_stalled(),
             checking_disk: self.disk.probe.waiting_for().is_some(),
@@ -101,8 +101,12 @@ impl Core {
             let blobs = told.into_iter().flat_map(|PeerReport { answer, .. }| {
                 blobs::troubles(answer.missing_blobs(), answer.no_room_for_blobs && !answer.disk_full)
             });
-            let trouble: Vec<String> =
+            let mut trouble: Vec<String> =
                 key.into_iter().map(str::to_owned).chain(disk).chain(clock).chain(blobs).collect();
+            if told.is_some_and(|told| migration::is_too_old(&told.answer.version)) {
+                // Whatever else it seems to lack follows from that.
+                trouble = vec![migration::advice()];
+            }
             let mut shown = controller(member, told.map(|told| &told.answer));
             // A leader that hangs doesn't learn that it was replaced.
             if shown.role() == ControllerRole::Leader && shown.term < term {

@@ -1,7 +1,6 @@
 //! What only the leader does, as one object: it is made when this controller leads and everything before its election is
 //! applied, owns all tasks of the leader, and ends and awaits them all when it goes (ARCHITECTURE §4).
 
-mod downtime;
 mod drains;
 pub(crate) mod evidence;
 mod functions;
@@ -27,7 +26,6 @@ use drydock_leader::opening::{Given, Opening, Quotas};
 use drydock_leader::reconciler::Reconciler;
 use drydock_leader::{Fate, Moment, Proposal, Sight};
 use drydock_model::managed::Engines;
-use drydock_state::command::SCHEMA_CALLS;
 use evidence::Observers;
 use functions::Functions;
 use futures_util::FutureExt as _;
@@ -169,7 +167,7 @@ impl Scope {
         begin(core, &leader, Liveness);
         begin(core, &leader, Merging);
         begin(core, &leader, Checkpoints::new(leader.now()));
-        leader.spawn(watch_drains(Arc::clone(core), Arc::clone(&leader)));
+        leader.spawn(drains::watch(Arc::clone(core), term));
         leader.spawn(follow_new_settings(Arc::clone(core), Arc::clone(&leader), given));
         leader.spawn(timers::run(Arc::clone(core), term));
         leader.spawn(lead_services(Arc::clone(core)));
@@ -199,13 +197,6 @@ async fn lead_services(core: Arc<Core>) {
             .map(|hooks| core.metrics.incidents.keep_running(hooks.packages(), move || hooks.lead(host))),
     )
     .await;
-}
-
-/// The first release knows no drains.
-async fn watch_drains(core: Arc<Core>, leader: Arc<Leader>) {
-    // The sender lives as long as the core.
-    drop(core.view.subscribe().wait_for(|_| core.next_schema() >= SCHEMA_CALLS).await);
-    drains::watch(core, leader.term).await;
 }
 
 /// The end of an upgrade brings the settings that older members wouldn't keep, and today's defaults for those that nobody has chosen.
@@ -257,7 +248,16 @@ pub(crate) async fn follow(core: Arc<Core>, stop: CancellationToken) {
             if let Some(ended) = scope.take() {
                 ended.end(&core).await;
             }
-            scope = leads.map(|term| Scope::begin(&core, term));
+            if let Some(term) = leads {
+                let is_migrated = tokio::select! {
+                    () = stop.cancelled() => break,
+                    is_migrated = core.migrate(term) => is_migrated,
+                };
+                if !is_migrated {
+                    continue;
+                }
+                scope = Some(Scope::begin(&core, term));
+            }
         }
         let broken = scope.as_ref().map_or_else(CancellationToken::new, |scope| scope.leader.broken.clone());
         tokio::select! {

@@ -4,21 +4,18 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use drydock_controller_hooks::host::caller::Caller;
 use drydock_leader::checkpoints::Checkpoints;
 use drydock_leader::limits::HEARTBEATS_MISSED_MAX;
 use drydock_leader::opening::Opening;
 use drydock_leader::reconciler::{self, Reconciler};
 use drydock_leader::{Fate, Next, Sight};
 use drydock_proto::agent::controller_message::Message;
-use drydock_state::command::SCHEMA_ACCOUNTS;
-use drydock_state::{Command, Millis};
+use drydock_state::Command;
 
 use super::{Leader, functions};
 use crate::core::Core;
 use crate::limits::ONE_MACHINE_LIVENESS_MS;
 use crate::membership::clock_watch;
-use crate::membership::upgrade::Cause;
 use crate::replica::machine::Dirty;
 
 /// A part with all that it needs of the shell.
@@ -149,22 +146,6 @@ pub(super) struct Reconciling {
     pub(super) changed: Dirty,
 }
 
-impl PartContext<Reconciling> {
-    /// What the state's time must be set to.
-    fn to_set(&self) -> Option<Millis> {
-        if self.core.next_schema() >= SCHEMA_ACCOUNTS {
-            return self.core.clock.to_set().filter(|to| super::downtime::prepare(&self.core, *to));
-        }
-        if self.core.clock.must_be_set() && self.core.can_finish_upgrade() {
-            let caller = Caller::named(self.core.scope.clone(), "controller".to_owned());
-            self.core.begin_what_is_new(Cause::Write(&caller, "SetClock"));
-        } else {
-            self.core.clock.follow();
-        }
-        None
-    }
-}
-
 impl Part for PartContext<Reconciling> {
     fn gather(&mut self) {
         self.part.changed = self.core.dirty.take();
@@ -177,7 +158,7 @@ impl Part for PartContext<Reconciling> {
         }
         functions::ask_changed(&self.core, &self.leader, sight.state, &changed.keys);
         self.part.reconciler.mark(changed.keys);
-        self.part.reconciler.set_clock(self.to_set());
+        self.part.reconciler.set_clock(self.core.clock.to_set());
         self.part.reconciler.set_schema(self.core.wanted_schema());
         let begun = Instant::now();
         let next = self.part.reconciler.next(sight);

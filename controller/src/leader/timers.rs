@@ -144,8 +144,9 @@ async fn call(core: &Core, term: u64, due: &Due) -> Result<Option<Outcome>, ApiE
         records.clear();
     }
     let propose = async |command| {
-        let Some(command) = due.command(&core.view.now().state, command) else { return Ok(None) };
-        core.propose_for(stamp.clone(), caller.clone(), command).await.map(|proposed| Some(proposed.outcome))
+        core.propose_for(stamp.clone(), caller.clone(), due.command(command))
+            .await
+            .map(|proposed| Some(proposed.outcome))
     };
     let outcome = match propose(command).await {
         // The request is too large for an entry.

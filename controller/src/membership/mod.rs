@@ -7,6 +7,7 @@ pub(crate) mod founding;
 pub(crate) mod identity;
 pub(crate) mod joining;
 pub(crate) mod members;
+pub(crate) mod migration;
 pub(crate) mod peer_watch;
 pub(crate) mod peers;
 pub mod recovery;

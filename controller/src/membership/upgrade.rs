@@ -50,7 +50,7 @@ impl Core {
     }
 
     /// Lets the reconciler raise the schema at its next turn.
-    pub(crate) fn begin_what_is_new(&self, cause: Cause<'_>) {
+    fn begin_what_is_new(&self, cause: Cause<'_>) {
         if !self.can_finish_upgrade() || self.finishes_upgrade.load().is_some() {
             return;
         }
@@ -80,7 +80,7 @@ impl Core {
 
     /// Ends the upgrade, whichever controller leads. Afterwards this replica has what is new.
     pub(crate) async fn finish_upgrade(&self) -> Result<FinishUpgradeResponse, ApiError> {
-        // A leader of the release before would say that there is no such method.
+        // A leader of the release before would consider its own schema the newest.
         if self.leaderships.now().leader.is_some_and(|leader| self.links.is_before(leader, SCHEMA)) {
             return Err(too_early());
         }
@@ -91,6 +91,7 @@ impl Core {
 
     /// Ends it as the leader. The reconciler writes the entry, between two plans.
     pub(crate) async fn finish_upgrade_here(&self, cause: Cause<'_>) -> Result<FinishUpgradeResponse, ApiError> {
+        self.migrated().await?;
         if self.can_go_back() {
             // One that doesn't answer may be on its way back.
             let members = self.directory.now();
@@ -113,12 +114,12 @@ impl Core {
     }
 
     /// A copy of a state as the end of the upgrade would leave it.
-    pub(crate) fn preview_upgrade(&self, state: &State) -> State {
+    fn preview_upgrade(&self, state: &State) -> State {
         let epoch = state.epoch();
         let envelope = Envelope {
             epoch,
             now_ms: state.now(),
-            seed: self.upgrade_seed(),
+            seed: 0,
             schema: SCHEMA,
             scope: self.scope.clone(),
             caller: String::new(),
@@ -128,11 +129,6 @@ impl Core {
         // This command is never refused, and the index follows the state's own.
         drop(preview.apply(state.applied_index() + 1, epoch, &envelope));
         preview
-    }
-
-    /// The seed of the entry that ends an upgrade. All controllers know it beforehand, so that the ids in a preview come true.
-    pub(crate) const fn upgrade_seed(&self) -> u128 {
-        self.fingerprint
     }
 
     /// Why a command would be refused even if the upgrade were finished.
@@ -146,16 +142,6 @@ impl Core {
     /// # Errors
     /// Both refuse it, for different reasons: this release's is the true one.
     pub(crate) fn is_new(&self, stamp: &Stamp, caller: &Caller, command: &Command) -> Result<bool, ApiError> {
-        // Repeating these calls is forgiven now, and scripts do it by accident.
-        if matches!(
-            command,
-            Command::DeleteCluster(_)
-                | Command::DeleteService(_)
-                | Command::DeleteCapacityProvider(_)
-                | Command::DeregisterContainerInstance(_)
-        ) {
-            return Ok(false);
-        }
         let version = self.view.now();
         let Some(before) = refusal(&version, stamp, caller, command, version.state.schema()) else { return Ok(false) };
         match self.refusal_after_upgrade(stamp, caller, command) {

@@ -87,8 +87,7 @@ impl Core {
     /// [`ApiError::Unavailable`]: surely not written. [`ApiError::Unknown`]: its fate isn't known.
     pub(crate) async fn forward(&self, leader: RaftId, request: &Request, caller: &Caller) -> Result<Answer, ApiError> {
         let method = request.method().to_owned();
-        let known = self.in_words_of_all(request, &caller.scope);
-        let (index, body) = self.forward_raw(leader, method, known.encode().into(), caller.clone()).await?;
+        let (index, body) = self.forward_raw(leader, method, request.encode().into(), caller.clone()).await?;
         let response = request
             .decode_response(&body)
             .map_err(|error| ApiError::Unknown(format!("the leader's response can't be read: {error}")))?;

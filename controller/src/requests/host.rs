@@ -128,10 +128,6 @@ impl Host for Core {
         self.send_to_leader(caller, method, body).await
     }
 
-    fn preview_upgrade(&self, state: &drydock_state::State) -> Option<drydock_state::State> {
-        self.can_finish_upgrade().then(|| Self::preview_upgrade(self, state))
-    }
-
     async fn store_blob(&self, bytes: Bytes) -> Result<Kept, BlobError> {
         let incoming = self.blobs.begin().await?.with(bytes).await?;
         self.keep_blob(incoming, None).await

@@ -12,7 +12,7 @@ use drydock_controller_hooks::host::view::Version;
 use drydock_model::error::AwsError;
 use drydock_model::error::Origin;
 use drydock_proto::state::AuditedEnvelope;
-use drydock_state::command::{ENVELOPE_BYTES_MAX, SCHEMA_STRICTER};
+use drydock_state::command::ENVELOPE_BYTES_MAX;
 use drydock_state::{Command, Envelope, Millis, Outcome, codec};
 use prost::Message as _;
 use tokio::sync::oneshot;
@@ -131,7 +131,7 @@ impl Core {
     /// As [`Core::propose_for`], with the state that the command produced, before the reconcilers have acted on it.
     pub(crate) async fn propose_with_state(
         &self,
-        mut stamp: Stamp,
+        stamp: Stamp,
         mut caller: Caller,
         command: Command,
     ) -> Result<(Proposed, Arc<Version>), ApiError> {
@@ -158,7 +158,6 @@ impl Core {
             {
                 // Every controller's audit trail then says who has ended the upgrade.
                 caller = Caller::clone(&author);
-                stamp.seed = self.upgrade_seed();
             }
             let envelope = Envelope {
                 epoch: stamp.term,
@@ -171,7 +170,7 @@ impl Core {
             };
             let payload = codec::encode_invoked(&envelope, caller.invocation.number);
             let mut payload = payload.map_err(|error| AwsError::client(Origin::Machine, error.to_string()))?;
-            if schema >= SCHEMA_STRICTER && !caller.origin.action.is_empty() {
+            if !caller.origin.action.is_empty() {
                 // Protobuf merges messages that follow each other.
                 let origin = AuditedEnvelope { origin: Some(caller.origin), ..Default::default() }.encode_to_vec();
                 // The log's cache keeps this buffer, so it must not double.

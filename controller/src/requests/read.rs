@@ -34,6 +34,7 @@ impl Core {
     ) -> Result<Answer, ApiError> {
         let label = request.label();
         let serving = std::pin::pin!(async {
+            self.migrated().await?;
             let records = restrictions::judge(self, &caller.scope, &request, restrictions::Sender::Client)?;
             let answer = self.serve_read(request, caller, freshness).await?;
             restrictions::record_in_background(self, &caller.scope, records);
@@ -126,6 +127,7 @@ impl Core {
     /// It isn't had within the bounds.
     pub(crate) async fn version(&self, freshness: Freshness) -> Result<Arc<Version>, ApiError> {
         self.takes_part()?;
+        self.migrated().await?;
         let version = if freshness.strong { self.read_strong().await? } else { self.view.now() };
         if version.index < freshness.min_index {
             return self.read_at_least(freshness.min_index, MIN_INDEX_WAIT_MAX).await;

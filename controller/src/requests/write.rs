@@ -3,21 +3,17 @@
 //!
 //! The futures of the rarer branches are boxed, because every write would otherwise allocate and copy room for them.
 
-use std::time::Duration;
-
 use drydock_controller_hooks::host::answers::{Answer, Proposed};
 use drydock_controller_hooks::host::caller::Caller;
 use drydock_controller_hooks::host::errors::{ApiError, UPGRADE_FIRST};
 use drydock_controller_hooks::host::invocations::Invocation;
 use drydock_controller_hooks::host::leadership::Where;
 use drydock_controller_hooks::{Client, Draft, restrictions};
-use drydock_model::arn::Scope;
 use drydock_requests::{Request, path};
 use drydock_services::ALL;
-use drydock_state::command::{SCHEMA, SCHEMA_CALLS, SCHEMA_STRICTER};
-use drydock_state::query::Query;
+use drydock_state::command::SCHEMA;
 use drydock_state::services::Services as _;
-use drydock_state::{CREATION_RACE_MS, Command, Outcome, State};
+use drydock_state::{Command, Outcome, State};
 use tokio::time::Instant;
 
 use crate::core::Core;
@@ -81,6 +77,7 @@ impl Core {
 
     /// Carries out a write as the leader of a term. [`ApiError::Unavailable`]: surely not written.
     pub(crate) async fn write_here(&self, request: &Request, caller: &Caller, term: u64) -> Result<Answer, ApiError> {
+        self.migrated().await?;
         let hooks = self.services.of(request);
         let records = match restrictions::judge(self, &caller.scope, request, restrictions::Sender::Client) {
             Ok(records) => records,
@@ -123,7 +120,6 @@ impl Core {
                     return self.earlier_attempt(&version.state, request, caller)?.ok_or_else(|| error.into());
                 }
                 outcome => {
-                    self.outlast_race(request, &outcome).await;
                     let response = path::written(&version.state, &caller.scope, request, outcome)?;
                     restrictions::record(self, &caller.scope, records).await;
                     return Ok(Answer { response, index: proposed.index });
@@ -151,39 +147,9 @@ impl Core {
         Ok(Some(Answer { response: path::written(state, &caller.scope, request, outcome)?, index }))
     }
 
-    /// Until an upgrade from an earlier release has ended, a quick repetition of CreateService is refused as a race. The delay keeps a
-    /// single client from repeating that quickly.
-    async fn outlast_race(&self, request: &Request, outcome: &Outcome) {
-        if let (Request::CreateService(request), Outcome::Service(row)) = (request, outcome)
-            && request.client_token().is_empty()
-            && self.next_schema() < SCHEMA_STRICTER
-        {
-            let until = row.created_at.saturating_add(CREATION_RACE_MS);
-            let left = until.saturating_sub(self.clock.now_ms()).min(CREATION_RACE_MS);
-            tokio::time::sleep(Duration::from_millis(left)).await;
-        }
-    }
-
     /// The command of a write as it is decided by a version of the state, with all that must not be in the log in the clear sealed.
     fn command(&self, state: &State, request: &Request, caller: &Caller, seed: u128) -> Result<Command, ApiError> {
-        let request = self.in_words_of_all(request, &caller.scope);
-        Draft { state, caller, seed }.command(self, request)
-    }
-
-    /// A write as every controller understands it: the first release finds deployments by their numbers alone.
-    pub(crate) fn in_words_of_all(&self, request: &Request, scope: &Scope) -> Request {
-        let mut request = request.clone();
-        let arn = match &mut request {
-            Request::StopServiceDeployment(asked) => &mut asked.service_deployment_arn,
-            Request::ContinueServiceDeployment(asked) => &mut asked.service_deployment_arn,
-            _ => return request,
-        };
-        if self.next_schema() < SCHEMA_CALLS {
-            let version = self.view.now();
-            let numbered = arn.as_deref().and_then(|arn| Query::new(&version.state, scope).with_number(arn));
-            *arn = numbered.or(arn.take());
-        }
-        request
+        Draft { state, caller, seed }.command(self, request.clone())
     }
 
     /// Lets this replica catch up with a write that the leader carried out, so that the client's next read here sees it.

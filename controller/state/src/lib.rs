@@ -46,6 +46,7 @@ pub mod local_projects;
 pub mod machines;
 mod managed_instances;
 pub mod memo;
+mod migration;
 pub mod network;
 pub mod outcome;
 pub mod plan;
@@ -70,8 +71,8 @@ mod vpc;
 mod write;
 
 pub use apply::{
-    Answer, Apply, CHECKPOINT_EVERY, CHECKPOINTS_MAX, CREATION_RACE_MS, ClockShift, DEPLOYMENTS_KEPT_MAX, DaemonTask,
-    Fail, LOG_GROUPS_MAX, LOG_STREAMS_MAX, ManagedTask, PARAMETER_VERSIONS_MAX, PARAMETERS_MAX, SECRET_VERSIONS_MAX,
+    Answer, Apply, CHECKPOINT_EVERY, CHECKPOINTS_MAX, ClockShift, DEPLOYMENTS_KEPT_MAX, DaemonTask, Fail,
+    LOG_GROUPS_MAX, LOG_STREAMS_MAX, ManagedTask, PARAMETER_VERSIONS_MAX, PARAMETERS_MAX, SECRET_VERSIONS_MAX,
     SECRETS_MAX, TASK_SETS_MAX,
 };
 pub use census::Census;

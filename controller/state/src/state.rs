@@ -9,7 +9,7 @@ use drydock_model::billing::Usage;
 use drydock_proto::ecs::SettingName;
 
 use crate::census::Census;
-use crate::command::{SCHEMA, SCHEMA_FIRST_RELEASE};
+use crate::command::{SCHEMA, SCHEMA_FIRST_RELEASE, SCHEMA_RELEASED};
 use crate::index::{ClusterCounts, TaskCounts};
 use crate::key::{
     ClusterId, DefinitionKey, DeploymentKey, FamilyKey, InstanceKey, Key, Millis, RevisionKey, ScalingKey, ScopeId,
@@ -50,10 +50,10 @@ impl State {
     }
 
     /// The schema that a leader writes, where `known` is the highest that every controller can read: entries that all of them
-    /// understand. What the log has got to already stays, and a new cluster begins with the newest.
+    /// understand. It is never below that of the previous release, and a new cluster begins with the newest.
     #[must_use]
     pub fn next_schema(&self, known: u32) -> u32 {
-        if self.epoch() == 0 { SCHEMA } else { known.min(SCHEMA).max(self.schema()) }
+        if self.epoch() == 0 { SCHEMA } else { known.clamp(SCHEMA_RELEASED, SCHEMA).max(self.schema()) }
     }
 
     /// The log's time: the largest `now_ms` of all entries applied since it was last set ([`crate::Command::SetClock`]).

@@ -61,7 +61,7 @@ fn why_lines(failure: &TaskFailure, log: &[LogLine]) -> Vec<String> {
     if !failure.target_health.is_empty() {
         lines.push(format!("  The target group's health check: {}", sentence(&failure.target_health)));
     }
-    lines.extend(failure.missing_rules.iter().map(|rule| format!("  It {}.", warnings::blocked("", rule))));
+    lines.extend(failure.missing_rules.iter().map(|rule| format!("  It {}.", warnings::blocked(rule))));
     lines.extend(to_blame(failure).map(|container| format!("  {}", container_line(task, container))));
     let others = other_suspects(failure);
     let (other_lines, blamed_lines): (Vec<_>, Vec<_>) =

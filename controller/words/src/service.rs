@@ -9,12 +9,11 @@ use drydock_proto::ecs::{
 };
 use prost_types::Timestamp;
 
-use crate::ended;
 use crate::failure::{self, failure_lines, log_lines};
 use crate::placement::{managed_line, placement_lines};
 use crate::short::{name_of, number, sentence, short_id, spelling, tasks, text, until};
 use crate::waits::{dependency_lines, wait_line};
-use crate::warnings;
+use crate::{ended, findings};
 
 /// The timeout of a deployment or a stage is shown once it is this many seconds away.
 const TIMEOUT_NEAR_S: i64 = 3_600;
@@ -34,7 +33,7 @@ pub fn service_text(answer: &ExplainServiceResponse, log: &[LogLine]) -> String 
     if !about.is_empty() {
         lines.push(format!("The leader {} now.", about.join(" and ")));
     }
-    let warnings = warnings::lines(answer);
+    let warnings = findings::lines(&answer.findings, findings::Detail::Brief);
     if let Some(targets) = answer.unwell_targets.iter().find(|targets| targets.is_outage) {
         lines.push(format!("The service has no healthy target in target group {}.", group_name(targets)));
     } else if answer.steady {
@@ -43,8 +42,7 @@ pub fn service_text(answer: &ExplainServiceResponse, log: &[LogLine]) -> String 
             Some(Verdict::FailingHere) => ", but something is failing",
             Some(Verdict::WouldFailOnAws) => " here, but something would fail on AWS",
             _ if warnings.is_empty() && answer.unwell_targets.is_empty() => ": there is nothing to do",
-            _ if answer.checked => "",
-            _ => ", but may not work",
+            _ => "",
         };
         lines.push(format!("The service is in steady state{rest}."));
     }

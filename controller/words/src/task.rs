@@ -9,7 +9,6 @@ use crate::findings::{self, Detail};
 use crate::placement::{awaits_launch, placement_lines};
 use crate::short::{name_of, short_id, spelling, text, until};
 use crate::waits::dependency_lines;
-use crate::warnings;
 
 /// A task's explanation for people.
 #[must_use]
@@ -24,15 +23,6 @@ pub fn task_text(answer: &ExplainTaskResponse) -> String {
         lines.push(format!("  {code}: {}", text(task.stopped_reason.as_deref())));
     }
     lines.extend(container_lines(task));
-    if !answer.checked {
-        lines.extend(answer.missing_rules.iter().map(|rule| format!("It {}.", warnings::blocked("", rule))));
-        lines.extend(
-            answer
-                .missing_permissions
-                .iter()
-                .map(|missing| format!("A task of its family {}.", warnings::unauthorized(missing))),
-        );
-    }
     let given_up = answer.waits.iter().find(|wait| wait.kind() == TaskWaitKind::Start);
     let given_up = given_up.and_then(|wait| wait.until.as_ref());
     for dependency in &answer.dependencies {

@@ -26,27 +26,6 @@ fn from_balancer() -> Value {
 }
 
 #[test]
-fn a_steady_service_is_told_each_missing_rule_and_recorded_dependency() {
-    let call = |caller, callee| rule(json!({ "caller": caller, "callee": callee, "sourceGroups": [{ "id": "sg-3" }] }));
-    let database =
-        json!({ "kind": "RDS database instance", "name": "shop", "consequence": "no database answers at db" });
-    let answer = api(json!({ "steady": true,
-        "missingRules": [from_balancer(), call("front", "api"), call("api", "cache"), rule(json!({}))],
-        "recordedDependencies": [{ "resource": database, "source": "the variable DB" }] }));
-    expect![[r#"
-        service api: ACTIVE, 2 desired, 2 running, 0 pending
-        The service is in steady state, but may not work.
-        Warnings:
-        - The service can't be reached by load balancer shop: security group shop-api (sg-1) has no rule for TCP port 80 from shop-alb (sg-2) or 10.0.0.1.
-        - The service can't be reached by service front: security group shop-api (sg-1) has no rule for TCP port 80 from sg-3.
-        - The service can't reach service cache: security group shop-api (sg-1) has no rule for TCP port 80 from sg-3.
-        - The service can't be reached: security group shop-api (sg-1) has no rule for TCP port 80.
-        - The service depends on RDS database instance shop (see the variable DB), which is only recorded: no database answers at db.
-    "#]]
-    .assert_eq(&service_text(&answer, &[]));
-}
-
-#[test]
 fn failing_health_checks_are_trouble_from_the_start_and_name_the_rule() {
     let grace = json!([{ "kind": "GRACE", "tasks": 2, "until": 130 }]);
     let targets = json!([{ "tasks": 2, "targetGroupArn": "targetgroup/api/1", "state": "unhealthy",
@@ -68,16 +47,13 @@ fn failing_health_checks_are_trouble_from_the_start_and_name_the_rule() {
 }
 
 #[test]
-fn findings_replace_the_warnings_and_only_failures_cast_doubt_on_a_service() {
+fn only_failures_cast_doubt_on_a_service() {
     let group =
         json!({ "resourceType": "AWS::EC2::SecurityGroup", "logicalId": "Tasks", "file": "shop.yaml", "line": 7 });
     let text = |verdict| {
         let finding = json!({ "name": "missing-ingress-rule", "verdict": verdict, "resource": group, "cause": "A\u{1b}rule\nis missing.",
             "symptom": "Requests time out.", "evidence": ["One.", "Two."], "fix": "Add it." });
-        service_text(
-            &api(json!({ "steady": true, "checked": true, "findings": [finding], "missingRules": [from_balancer()] })),
-            &[],
-        )
+        service_text(&api(json!({ "steady": true, "checked": true, "findings": [finding] })), &[])
     };
     expect![[r#"
         service api: ACTIVE, 2 desired, 2 running, 0 pending

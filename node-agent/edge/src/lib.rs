@@ -121,7 +121,12 @@ pub async fn run_with(
     config.check_tunnel(PROCESS.is_required())?;
     config.controllers = PROCESS.controllers(&config.controllers);
     let _renewal = AbortOnDropHandle::new(tokio::spawn(enrolment.keep_renewed()));
-    let hello = Hello { edge_id: format!("{:016x}", clock::draw()), machine: machine.clone(), takes_changes: true };
+    let hello = Hello {
+        edge_id: format!("{:016x}", clock::draw()),
+        machine: machine.clone(),
+        takes_changes: true,
+        version: env!("CARGO_PKG_VERSION").to_owned(),
+    };
     if let Some(address) = config.metrics {
         let listener = TcpListener::bind(address).await;
         let listener = listener.map_err(|source| EdgeError::Port { what: "metrics", address, source })?;

@@ -95,7 +95,7 @@ async fn attend(
         Ok::<_, tonic::Status>((tables, first))
     };
     let opened = tokio::time::timeout(TABLE_MAX, opening).await.map_err(|_| "no table came in time".to_owned())?;
-    let (mut tables, first) = opened.map_err(|status| refusal(&status))?;
+    let (mut tables, first) = opened.map_err(|status| status.message().to_owned())?;
     let first = first.ok_or("the stream ended before a table")?;
     *held = true;
     edge.controller.store(Some(Arc::new(Invoker::new(address.to_owned(), channel))));
@@ -153,14 +153,6 @@ async fn attend(
     }
 }
 
-/// What a controller that sends no tables says, in words.
-fn refusal(status: &tonic::Status) -> String {
-    match status.code() {
-        tonic::Code::Unimplemented => "it is of an earlier release, without load balancers: upgrade it".to_owned(),
-        _ => status.message().to_owned(),
-    }
-}
-
 pub(crate) async fn connect(address: &str) -> Result<Channel, String> {
     let uri = if address.contains("://") { address.to_owned() } else { format!("http://{address}") };
     let endpoint = Endpoint::from_shared(uri).map_err(|error| error.to_string())?;
@@ -177,17 +169,4 @@ pub(crate) async fn connect(address: &str) -> Result<Channel, String> {
         }
         inner.to_string()
     })
-}
-
-#[cfg(test)]
-mod tests {
-    use tonic::Status;
-
-    use super::refusal;
-
-    #[test]
-    fn a_controller_without_load_balancers_is_to_be_upgraded() {
-        assert_eq!(refusal(&Status::unavailable("no controller leads")), "no controller leads");
-        assert!(refusal(&Status::unimplemented("")).contains("upgrade it"));
-    }
 }

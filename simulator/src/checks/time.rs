@@ -1,7 +1,6 @@
 //! The state's time: no clock pushes it, and where it is set nothing that waits comes to its end by that.
 
 use drydock_leader::limits::CLOCK_OFF_MS;
-use drydock_state::command::SCHEMA_ACCOUNTS;
 use drydock_state::{Command, Millis, State};
 
 use crate::machine::{Entry, decoded};
@@ -18,8 +17,8 @@ impl Lead {
     pub(crate) fn look(&mut self, before: &State, entry: &Entry, now: Millis) -> Result<(), String> {
         let (was, is) = (before.now(), entry.state.now());
         let ahead = is.saturating_sub(now);
-        if was == 0 || before.schema() < SCHEMA_ACCOUNTS {
-            // It had none yet, or couldn't be set until now: then it went ahead with the clocks, as in the first release.
+        if was == 0 {
+            // It had none yet.
             self.0 = ahead;
             return Ok(());
         }

@@ -7,7 +7,7 @@ use drydock_consensus::core::Input;
 use drydock_consensus::{RaftId, Standing};
 use drydock_leader::keys::Keys;
 use drydock_leader::level;
-use drydock_state::command::{ParameterChange, SCHEMA, SCHEMA_FIRST_RELEASE};
+use drydock_state::command::{ParameterChange, SCHEMA, SCHEMA_RELEASED};
 use drydock_state::row::Sealed;
 use drydock_state::{Command, State};
 
@@ -33,10 +33,10 @@ pub(super) struct Known {
 }
 
 impl Controller {
-    /// It has the first release's program until it gets another one.
+    /// It has the previous release's program until it gets another one.
     pub(crate) const fn released(&mut self) {
         self.has_releases = true;
-        self.program = SCHEMA_FIRST_RELEASE;
+        self.program = SCHEMA_RELEASED;
     }
 
     /// Has the newest program from its next start on, and says whether it had another one.

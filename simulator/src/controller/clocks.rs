@@ -2,7 +2,7 @@
 
 use drydock_leader::{Moment, agreed};
 use drydock_state::Millis;
-use drydock_state::command::{SCHEMA, SCHEMA_ACCOUNTS};
+use drydock_state::command::SCHEMA;
 
 use super::Controller;
 use crate::EPOCH_MS;
@@ -78,11 +78,6 @@ impl Controller {
 
     /// Has the leader set the state's time, where that is far off.
     pub(super) fn set_clock(&mut self, now: Moment) {
-        if self.next_schema() < SCHEMA_ACCOUNTS {
-            // The first release can't read that entry.
-            self.pace.follow();
-            return self.leader.iter_mut().for_each(|leader| leader.set_clock(None));
-        }
         if let Some(leader) = self.leader.as_mut().filter(|leader| !leader.is_deciding()) {
             leader.set_clock(self.pace.to_set(self.clocks.running(now)));
         }

@@ -11,8 +11,17 @@ use drydock_tests::{releases, workspace};
 
 use crate::labels;
 
-/// Fields that would now always have their default, which the wire leaves out. Their numbers are reserved.
-const RETIRED: [&str; 1] = ["drydock.edge.v1.message Distribution bool has_only_http = 10"];
+/// The starts of the declarations that are gone, and that no page has described. Their numbers are reserved.
+const RETIRED: &[&str] = &[
+    "drydock.edge.v1.message Distribution bool has_only_http",
+    "drydock.control.v1.message ExplainServiceResponse repeated RecordedDependency",
+    "drydock.control.v1.message ExplainServiceResponse repeated Missing",
+    "drydock.control.v1.message ExplainServiceResponse repeated SplitFileSystem",
+    "drydock.control.v1.message ExplainTaskResponse repeated MissingRule",
+    "drydock.control.v1.message MissingRule string calle",
+    "drydock.control.v1.message SurveyResponse repeated S",
+    "drydock.control.v1.message SurveyedService ",
+];
 
 #[test]
 #[ignore = "needs releases"]
@@ -35,7 +44,8 @@ fn every_field_and_rpc_of_each_release_is_there() -> Result<()> {
         let mut before = BTreeSet::new();
         declarations(&release.folder.join("proto"), &mut before)?;
         assert!(before.len() > 1_000, "{} declarations in {}", before.len(), release.name);
-        let gone: Vec<&String> = before.difference(&now).filter(|line| !RETIRED.contains(&line.as_str())).collect();
+        let gone: Vec<&String> =
+            before.difference(&now).filter(|line| !RETIRED.iter().any(|start| line.starts_with(start))).collect();
         assert!(gone.is_empty(), "gone or changed since {}: {gone:#?}", release.name);
     }
     Ok(())
@@ -55,6 +65,22 @@ fn a_new_write_or_stored_field_needs_a_new_schema() -> Result<()> {
     let new_writes = writes.map(|line| wire(line.trim())).filter(|rpc| !released.iter().any(|old| old.ends_with(rpc)));
     let new: Vec<&str> = stored.difference(&released).map(String::as_str).chain(new_writes).collect();
     assert!(released.is_empty() || new.is_empty() || SCHEMA > SCHEMA_RELEASED, "raise SCHEMA for these: {new:#?}");
+    Ok(())
+}
+
+/// A state is migrated before anything is served or decided, so only `apply` meets the schemas of earlier releases.
+#[test]
+fn only_apply_compares_with_a_released_schema() -> Result<()> {
+    let released = ["FIRST_RELEASE", "ACCOUNTS", "CALLS", "STRICTER", "KEPT_DATA", "FAIR_STORES"];
+    let mut found = Vec::new();
+    for file in workspace::files(&[".rs"])?.iter().filter(|file| file.path.contains("/src/")) {
+        let has_apply = ["controller/state/", "controller/services/"].iter().any(|start| file.path.starts_with(start));
+        let is_outside = |line: &str| !has_apply || line.contains("query.state.") || line.contains("leader.state.");
+        let compares = |line: &str| released.iter().any(|name| line.contains(&format!("SCHEMA_{name}")));
+        let lines = file.text.lines().filter(|line| is_outside(line) && compares(line));
+        found.extend(lines.map(|line| format!("{}: {}", file.path, line.trim())));
+    }
+    assert_eq!(found, [""; 0]);
     Ok(())
 }
 

@@ -94,7 +94,7 @@ async fn presigned_urls_and_unusual_headers_work(member: &Member) -> Result<()> 
     for (first, headers, status, part) in [
         (
             &*format!("PUT {url}&content-type=text%2Fplain&x-amz-meta-a=b%20c&x-amz-meta-who=Zo%C3%AB"),
-            &["Content-Disposition: attachment; filename=r\u{e9}sum\u{e9}"][..],
+            &["Content-Type: text/plain", "Content-Disposition: attachment; filename=r\u{e9}sum\u{e9}"][..],
             200,
             "",
         ),

@@ -163,29 +163,3 @@ async fn no_message_is_lost_or_reordered_while_twenty_leaders_are_killed() -> Re
     receivers.shutdown().await;
     cluster.finish().await
 }
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "full; needs releases"]
-async fn a_send_that_an_older_leader_lacks_asks_for_the_upgrade() -> Result<()> {
-    for release in drydock_tests::releases::all()? {
-        let folder = tempfile::tempdir()?;
-        let program = release.unpack(folder.path())?;
-        let mut cluster = Cluster::start(Options { instances: 0, program, ..Options::default() }).await?;
-        let follower = (cluster.leader().await? + 1) % 3;
-        cluster.controllers[follower].stop().await?;
-        cluster.controllers[follower].program = drydock_tests::binary();
-        cluster.start_all()?;
-        cluster.leader().await?;
-        let message = r#"{"QueueUrl": "http://localhost/000000000000/missing", "MessageBody": "a"}"#;
-        let request = drydock_tests::http::json_request("sqs", "1.0", "AmazonSQS.SendMessage", message);
-        let mut connection = drydock_tests::http::Connection::dial(&cluster.controllers[follower].aws_address).await?;
-        let error = String::from_utf8(connection.call(&request).await?.body)?;
-        assert!(
-            error.contains("upgrade the others") || error.contains("QueueDoesNotExist"),
-            "{}: {error}",
-            release.name
-        );
-        cluster.finish().await?;
-    }
-    Ok(())
-}

@@ -1,7 +1,7 @@
 //! Calls and data of earlier releases that must keep working, and the way back to those releases.
 
-use anyhow::{Context as _, Result};
-use drydock_tests::aws_port::{call_in, done};
+use anyhow::Result;
+use drydock_tests::aws_port::done;
 use drydock_tests::cluster::{Cluster, Options};
 use drydock_tests::process::Run;
 use drydock_tests::releases;
@@ -66,52 +66,16 @@ async fn a_folder_and_a_backup_that_have_lost_an_agent_hash_open() -> Result<()>
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "full; needs releases"]
-async fn only_a_stored_change_ends_an_upgrade_and_the_audit_trail_names_it() -> Result<()> {
-    let mut cluster = of_third_release().await?;
-    restart_with_this_release(&mut cluster).await?;
-    let address = &cluster.controllers[0].aws_address;
-    for (scope, target, request) in [
-        ("us-east-1/dynamodb", "DynamoDB_20120810.Scan", json!({ "TableName": "missing" })),
-        (
-            "us-east-1/dynamodb",
-            "DynamoDB_20120810.UpdateItem",
-            json!({ "TableName": "missing", "Key": { "id": { "S": "a" } } }),
-        ),
-        ("us-east-1/kinesis", "Kinesis_20131202.DeleteStream", json!({ "StreamName": "missing" })),
-        (
-            "us-east-1/kinesis",
-            "Kinesis_20131202.PutRecord",
-            json!({ "StreamName": "missing", "PartitionKey": "a", "Data": "AAAA" }),
-        ),
-        ("us-east-1/ecs", "AmazonEC2ContainerServiceV20141113.DeleteDaemon", json!({ "daemonArn": "missing" })),
-    ] {
-        let answer = call_in(address, scope, target, &request)?;
-        assert_eq!(answer.status, 400, "{target}: {}", answer.body);
-        assert!(cluster.apis()?[0].status().await?.can_go_back, "{target} has ended the upgrade");
-    }
-    cluster.call_table("kinesis:CreateStream", json!({ "StreamName": "orders", "ShardCount": 1 })).await?;
-    assert!(!cluster.apis()?[0].status().await?.can_go_back);
-    let trail = says(&cluster, &["audit"], &["FinishUpgrade"]).await?;
-    assert!(
-        trail.lines().any(|line| line.contains("FinishUpgrade") && line.contains("kinesis:CreateStream")),
-        "{trail}"
-    );
-    cluster.finish().await
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "full; needs releases"]
 async fn two_releases_found_a_cluster_whichever_wins_the_election() -> Result<()> {
-    for release in releases::all()?.into_iter().filter(|release| release.has_command("trust").unwrap()) {
-        for old in 0..2 {
-            let mut cluster = Cluster::prepare(Options { controllers: 2, ..single() }).await?;
-            cluster.controllers[old].program = release.unpack(cluster.folder())?;
-            cluster.begin().await.with_context(|| release.name.clone())?;
-            for member in &cluster.controllers {
-                done(&member.aws_address, "CreateCluster", &json!({ "clusterName": member.name }))?;
-            }
-            cluster.finish().await?;
+    let release = releases::previous()?;
+    for old in 0..2 {
+        let mut cluster = Cluster::prepare(Options { controllers: 2, ..single() }).await?;
+        cluster.controllers[old].program = release.unpack(cluster.folder())?;
+        cluster.begin().await?;
+        for member in &cluster.controllers {
+            done(&member.aws_address, "CreateCluster", &json!({ "clusterName": member.name }))?;
         }
+        cluster.finish().await?;
     }
     Ok(())
 }

@@ -17,7 +17,6 @@ use crate::buckets::s3;
 
 /// The services' names in signatures, with the start of their targets.
 type Api = (&'static str, &'static str);
-const KINESIS: Api = ("kinesis", "Kinesis_20131202");
 const FIREHOSE: Api = ("firehose", "Firehose_20150804");
 const TABLE_STREAMS: Api = ("dynamodb", "DynamoDBStreams_20120810");
 
@@ -155,36 +154,12 @@ async fn a_reader_with_a_checkpoint_from_after_the_backup_gets_every_new_record(
     cluster.finish().await
 }
 
-/// A controller whose upgrade from the fourth release isn't finished. Its stores are small enough for a test to fill them.
-async fn with_small_stores(folder: &Path) -> Result<Cluster> {
-    let mut cluster = start_release("2459d48", 1, folder).await?;
-    create_orders(&cluster).await?;
-    restart(&mut cluster, &drydock_tests::binary()).await?;
-    Ok(cluster)
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "full; needs releases"]
-async fn status_fails_after_a_stream_has_lost_records_until_the_loss_is_dismissed() -> Result<()> {
-    let folder = tempfile::tempdir()?;
-    let cluster = with_small_stores(folder.path()).await?;
-    call(&cluster, KINESIS, "CreateStream", &json!({ "StreamName": "busy", "ShardCount": 1 }))?;
-    let record = json!({ "StreamName": "busy", "PartitionKey": "a", "Data": "AAAA".repeat(100_000) });
-    for _ in 0..900 {
-        call(&cluster, KINESIS, "PutRecord", &record)?;
-    }
-    let status = cluster.command(&["status"])?;
-    assert!(status.code == 1 && status.stderr.contains("stream/busy has lost"), "{status:?}");
-    crate::says(&cluster, &["check", "dismiss", "records-lost:busy"], &["matches 1 finding"]).await?;
-    cluster.command(&["status"])?.ok()?;
-    cluster.finish().await
-}
-
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "full; needs releases"]
 async fn a_table_outgrows_the_limit_of_the_fourth_release_without_a_refusal() -> Result<()> {
     let folder = tempfile::tempdir()?;
-    let cluster = with_small_stores(folder.path()).await?;
+    let mut cluster = start_release("2459d48", 1, folder.path()).await?;
+    restart(&mut cluster, &drydock_tests::binary()).await?;
     let mut large = Table::create(address(&cluster), "large").await?;
     for number in 0..680 {
         large.call("PutItem", item(number, 400_000)).await?;
@@ -290,31 +265,5 @@ async fn other_tables_are_read_while_a_large_table_is_copied_and_changed() -> Re
     assert!(longest < begun.elapsed() / 2, "a query took {longest:?} of {:?}", begun.elapsed());
     let mut reader = Table::at(address(&cluster), "large");
     assert_eq!(reader.call("Query", query).await?["Items"][0], item(deleted, 1)["Item"]);
-    cluster.finish().await
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "full; needs releases"]
-async fn reads_and_refused_writes_of_items_leave_the_way_back_to_the_third_release() -> Result<()> {
-    let folder = tempfile::tempdir()?;
-    let mut cluster = start_release("dccfcb3", 1, folder.path()).await?;
-    let released = cluster.controllers[0].program.clone();
-    Table::create(address(&cluster), "orders").await?.call("PutItem", item(0, 1)).await?;
-    restart(&mut cluster, &drydock_tests::binary()).await?;
-    let missing = Table::at(address(&cluster), "missing").ask("Scan", json!({})).await?;
-    assert!(missing.to_string().contains("ResourceNotFoundException"), "{missing}");
-    assert_eq!(orders(&cluster).call("Scan", json!({})).await?["Items"], json!([item(0, 1)["Item"]]));
-    orders(&cluster).call("PutItem", item(1, 1)).await?;
-    assert_eq!(orders(&cluster).call("Scan", json!({})).await?["Count"], 2);
-    let create = |number| json!({ "Key": key("a", number), "ConditionExpression": "attribute_not_exists(pk)" });
-    let refusal = orders(&cluster).ask("UpdateItem", create(0)).await?;
-    assert!(refusal.to_string().contains("ConditionalCheckFailedException"), "{refusal}");
-    assert!(!cluster.controllers[0].said().contains("the upgrade ends"));
-
-    restart(&mut cluster, &released).await?;
-    assert_eq!(orders(&cluster).call("GetItem", json!({ "Key": key("a", 1) })).await?, item(1, 1));
-    restart(&mut cluster, &drydock_tests::binary()).await?;
-    orders(&cluster).call("UpdateItem", create(2)).await?;
-    assert_eq!(orders(&cluster).call("Scan", json!({})).await?["Count"], 3);
     cluster.finish().await
 }

@@ -14,7 +14,7 @@ use drydock_tests::dynamodb::{Table, key};
 use drydock_tests::ecs_client::SETTLE_MAX;
 use drydock_tests::kinesis::Stream;
 use drydock_tests::process::Run;
-use drydock_tests::{releases, wait};
+use drydock_tests::wait;
 use serde_json::{Value, json};
 
 use crate::full_disks::Mounted;
@@ -214,42 +214,5 @@ async fn deleting_a_stream_and_a_table_gives_their_space_back() -> Result<()> {
         Ok(())
     })
     .await?;
-    cluster.finish().await
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "full; needs releases"]
-async fn the_fourth_release_follows_a_leader_with_stored_bodies_and_can_take_its_folder_back() -> Result<()> {
-    let folder = tempfile::tempdir()?;
-    let released = releases::named("2459d48")?.unpack(folder.path())?;
-    let mut cluster = Cluster::start(Options { program: released.clone(), ..options(3) }).await?;
-    let mut ledger = Ledger::create(&cluster.controllers[0]).await?;
-    ledger.write(&cluster.controllers[0].aws_address, 50).await?;
-    let restart = async |cluster: &mut Cluster, at: usize, program: PathBuf| {
-        cluster.controllers[at].stop().await?;
-        cluster.controllers[at].program = program;
-        cluster.controllers[at].start()?;
-        cluster.ready().await
-    };
-    for at in 0..2 {
-        restart(&mut cluster, at, drydock_tests::binary()).await?;
-    }
-    cluster.controllers[2].stop().await?;
-    ledger.write(&cluster.controllers[0].aws_address, 70).await?;
-    ensure!(body_file(&cluster.controllers[0]).exists() && !has_local_snapshot(&cluster.controllers[0])?);
-    cluster.controllers[2].start()?;
-    cluster.ready().await?;
-    restart(&mut cluster, 0, released).await?;
-    for controller in &cluster.controllers {
-        ledger.check(controller).await?;
-    }
-
-    for at in [0, 2] {
-        restart(&mut cluster, at, drydock_tests::binary()).await?;
-    }
-    wait::until("the upgrade ends", SETTLE_MAX, async || cluster.run("controller finish-upgrade")).await?;
-    await_local_snapshot(&cluster.controllers[2]).await?;
-    restart(&mut cluster, 2, drydock_tests::binary()).await?;
-    ledger.check(&cluster.controllers[2]).await?;
     cluster.finish().await
 }

@@ -270,56 +270,47 @@ async fn the_audit_trail_survives_a_lost_leader_and_removals_take_effect() -> Re
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "full; needs releases"]
 async fn a_cluster_of_an_earlier_release_is_closed_without_downtime() -> Result<()> {
-    for release in releases::all()? {
-        let folder = tempfile::tempdir()?;
-        let mut cluster =
-            Cluster::start(Options { instances: 1, program: release.unpack(folder.path())?, ..Options::default() })
-                .await?;
-        for at in 0..3 {
-            if !release.has_command("trust")? {
-                assert_ne!(cluster.command(&["trust", "enable"])?.code, 0);
-            }
-            cluster.controllers[at].stop().await?;
-            cluster.controllers[at].program = drydock_tests::binary();
-            cluster.start_all()?;
-            cluster.leader().await?;
-        }
-        wait::holds("the upgrade ends", READY_MAX, async || cluster.run("controller finish-upgrade").map(drop)).await?;
-        cluster.run("trust enable")?;
-        if !release.has_command("trust")? {
-            assert!(cluster.command(&["trust", "require"])?.stderr.contains("The agent of container instance"));
-        }
-        cluster.agents[0].stop().await?;
-        cluster.agents[0].program = drydock_tests::binary();
+    let release = releases::previous()?;
+    let folder = tempfile::tempdir()?;
+    let mut cluster =
+        Cluster::start(Options { instances: 1, program: release.unpack(folder.path())?, ..Options::default() }).await?;
+    for at in 0..3 {
+        cluster.controllers[at].stop().await?;
+        cluster.controllers[at].program = drydock_tests::binary();
         cluster.start_all()?;
-        cluster.ready().await?;
-
-        let (ecs, mut definition) = (Ecs { apis: cluster.apis()? }, web("site", "nginx"));
-        let (balancer, edge) = (
-            Balancer::make_for(&ecs.apis, 1, drydock_proto::elasticloadbalancingv2::TargetTypeEnum::Instance).await?,
-            balancer::start_edge(&cluster)?,
-        );
-        definition["containerDefinitions"][0]["portMappings"] = json!([{ "containerPort": 80 }]);
-        ecs.register(&definition).await?;
-        let request = json!({ "serviceName": "site", "taskDefinition": "site", "desiredCount": 2, "loadBalancers": [balancer.of_service("web", 80, false)] });
-        drydock_tests::aws_port::done(&cluster.controllers[0].aws_address, "CreateService", &request)?;
-        ecs.stable("site").await?;
-        balancer::answers(&balancer.address).await?;
-        let (tasks, load) = (identities(&ecs.tasks_of("site").await?), Load::begin(&balancer.address, 2));
-        cluster.close().await?;
-        wait::holds("strangers are refused", READY_MAX, async || {
-            ecs.apis[0].status().await.err().map(drop).context("admitted")
-        })
-        .await?;
-        cluster.run("service update site --desired-count 3 --wait")?;
-        load.goes_on(100).await?;
-        load.end().await?;
-        assert!(tasks.is_subset(&identities(&Ecs { apis: cluster.apis()? }.tasks_of("site").await?)));
-        for member in cluster.agents.iter().chain(&cluster.controllers) {
-            assert_eq!(member.data_dir.metadata()?.permissions().mode() & 0o777, 0o700, "{}", member.name);
-        }
-        edge.terminate(READY_MAX).await?;
-        cluster.finish().await?;
+        cluster.leader().await?;
     }
-    Ok(())
+    wait::holds("the upgrade ends", READY_MAX, async || cluster.run("controller finish-upgrade").map(drop)).await?;
+    cluster.run("trust enable")?;
+    cluster.agents[0].stop().await?;
+    cluster.agents[0].program = drydock_tests::binary();
+    cluster.start_all()?;
+    cluster.ready().await?;
+
+    let (ecs, mut definition) = (Ecs { apis: cluster.apis()? }, web("site", "nginx"));
+    let (balancer, edge) = (
+        Balancer::make_for(&ecs.apis, 1, drydock_proto::elasticloadbalancingv2::TargetTypeEnum::Instance).await?,
+        balancer::start_edge(&cluster)?,
+    );
+    definition["containerDefinitions"][0]["portMappings"] = json!([{ "containerPort": 80 }]);
+    ecs.register(&definition).await?;
+    let request = json!({ "serviceName": "site", "taskDefinition": "site", "desiredCount": 2, "loadBalancers": [balancer.of_service("web", 80, false)] });
+    drydock_tests::aws_port::done(&cluster.controllers[0].aws_address, "CreateService", &request)?;
+    ecs.stable("site").await?;
+    balancer::answers(&balancer.address).await?;
+    let (tasks, load) = (identities(&ecs.tasks_of("site").await?), Load::begin(&balancer.address, 2));
+    cluster.close().await?;
+    wait::holds("strangers are refused", READY_MAX, async || {
+        ecs.apis[0].status().await.err().map(drop).context("admitted")
+    })
+    .await?;
+    cluster.run("service update site --desired-count 3 --wait")?;
+    load.goes_on(100).await?;
+    load.end().await?;
+    assert!(tasks.is_subset(&identities(&Ecs { apis: cluster.apis()? }.tasks_of("site").await?)));
+    for member in cluster.agents.iter().chain(&cluster.controllers) {
+        assert_eq!(member.data_dir.metadata()?.permissions().mode() & 0o777, 0o700, "{}", member.name);
+    }
+    edge.terminate(READY_MAX).await?;
+    cluster.finish().await
 }

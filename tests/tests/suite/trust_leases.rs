@@ -188,27 +188,22 @@ async fn a_controller_that_was_down_while_the_cluster_was_closed_admits_no_stran
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "full; needs releases"]
 async fn users_and_members_can_be_changed_in_the_middle_of_an_upgrade() -> Result<()> {
-    for release in releases::all()? {
-        let folder = tempfile::tempdir()?;
-        let program = release.unpack(folder.path())?;
-        if Run::of(std::process::Command::new(&program).args(["trust", "--help"]))?.code != 0 {
-            continue;
-        }
-        let mut cluster = Cluster::start(Options { instances: 0, program, ..Options::default() }).await?;
-        cluster.close().await?;
-        for at in 0..3 {
-            cluster.controllers[at].stop().await?;
-            cluster.controllers[at].program = drydock_tests::binary();
-            cluster.start_all()?;
-            cluster.leader().await?;
-            let user = Login::read(&cluster.user("ann", "--role reader")?)?;
-            assert_eq!(read_as(&cluster, &user).await?, Code::Ok);
-            cluster.run(&format!("user delete ann --endpoint {}", cluster.addresses()[0]))?;
-            assert_eq!(read_as(&cluster, &user).await?, Code::Unauthenticated);
-            enrolment(&cluster, Role::Edge, &format!("edge-{at}")).join(Some(&token(&cluster, Role::Edge)?)).await?;
-        }
-        assert!(cluster.controllers.iter().all(|member| !member.said().contains("the upgrade ends")));
-        cluster.finish().await?;
+    let release = releases::previous()?;
+    let folder = tempfile::tempdir()?;
+    let program = release.unpack(folder.path())?;
+    let mut cluster = Cluster::start(Options { instances: 0, program, ..Options::default() }).await?;
+    cluster.close().await?;
+    for at in 0..3 {
+        cluster.controllers[at].stop().await?;
+        cluster.controllers[at].program = drydock_tests::binary();
+        cluster.start_all()?;
+        cluster.leader().await?;
+        let user = Login::read(&cluster.user("ann", "--role reader")?)?;
+        assert_eq!(read_as(&cluster, &user).await?, Code::Ok);
+        cluster.run(&format!("user delete ann --endpoint {}", cluster.addresses()[0]))?;
+        assert_eq!(read_as(&cluster, &user).await?, Code::Unauthenticated);
+        enrolment(&cluster, Role::Edge, &format!("edge-{at}")).join(Some(&token(&cluster, Role::Edge)?)).await?;
     }
-    Ok(())
+    assert!(cluster.controllers.iter().all(|member| !member.said().contains("the upgrade ends")));
+    cluster.finish().await
 }

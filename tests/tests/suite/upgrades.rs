@@ -1,5 +1,5 @@
-//! An upgrade from each earlier release, one machine at a time: its controllers and agents are replaced by this program's while writes
-//! go on and a deployment runs.
+//! Upgrades. From the previous release, controllers and agents are replaced one machine at a time, while writes go on and a deployment
+//! runs. The processes of older releases are refused, and their data is migrated.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
 use drydock_proto::ecs;
-use drydock_tests::aws_port::{call_in, call_logs, call_query, done, request_certificate};
+use drydock_tests::aws_port::call_logs;
 use drydock_tests::cluster::{CLUSTER, Cluster, Options, READY_MAX};
 use drydock_tests::ecs_client::Ecs;
 use drydock_tests::process::Run;
@@ -20,8 +20,6 @@ use serde_json::json;
 
 use crate::{identities, web};
 
-/// The release from which most clusters are upgraded.
-const LATEST: &str = "57737d3c";
 /// Writes that must be acknowledged between two steps, so that each is taken under load.
 const WRITES_BETWEEN: usize = 50;
 /// The same, so that the members compare their states once more.
@@ -34,19 +32,7 @@ const WRITERS: usize = 8;
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs boto3, releases"]
 async fn members_of_two_releases_run_side_by_side() -> Result<()> {
-    upgrade_under_load(&releases::named(LATEST)?).await
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "full; needs boto3, releases"]
-async fn members_of_the_older_releases_do_so_too() -> Result<()> {
-    for release in releases::all()?.into_iter().filter(|release| release.name != LATEST) {
-        upgrade_under_load(&release).await.with_context(|| format!("from {}", release.name))?;
-    }
-    Ok(())
-}
-
-async fn upgrade_under_load(release: &Release) -> Result<()> {
+    let release = &releases::previous()?;
     let folder = tempfile::tempdir()?;
     let released = release.unpack(folder.path())?;
     let options = Options { instances: 2, program: released.clone(), ..Options::default() };
@@ -61,10 +47,9 @@ async fn upgrade_under_load(release: &Release) -> Result<()> {
     ecs.create_service("moves", "site:1", 4).await?;
     let mut writers = Writers::start(&cluster.addresses(), WRITERS);
 
-    let mut has_older_schema = false;
     for at in 0..3 {
         if at == 2 {
-            there_and_back(&mut cluster, &writers, &released, has_older_schema).await?;
+            there_and_back(&mut cluster, &writers, &released).await?;
         }
         replace(&mut cluster, at, &drydock_tests::binary()).await?;
         if at == 0 {
@@ -74,9 +59,6 @@ async fn upgrade_under_load(release: &Release) -> Result<()> {
             let change = ecs::UpdateServiceRequest { task_definition: Some("site:2".to_owned()), ..Default::default() };
             ecs.update_service("moves", change).await?;
         }
-        if at == 0 && !has_other_services(release) {
-            what_is_new_waits(&cluster).await?;
-        }
         // Each of them leads once, and writes what the others must read.
         let name = cluster.controllers[at].name.clone();
         wait::holds("it leads", READY_MAX, async || {
@@ -84,106 +66,112 @@ async fn upgrade_under_load(release: &Release) -> Result<()> {
         })
         .await?;
         if at == 0 {
-            has_older_schema = can_go_back(&cluster)?;
             write_one_of_each(&cluster, &ecs, release).await?;
             go_on(&mut cluster, &writers, WRITES_COMPARED).await?;
         }
         go_on(&mut cluster, &writers, WRITES_BETWEEN).await?;
         all_know_the_log_groups(&cluster).await?;
     }
-    wait::holds("certificates can be requested", READY_MAX, async || {
-        let answer = request_certificate(&cluster.controllers[0].aws_address, "shop.example")?;
-        ensure!(answer.status == 200, "{}: {}", answer.status, answer.body);
-        Ok(())
-    })
-    .await?;
     ecs.stable("moves").await?;
     ecs.stable("stays").await?;
     assert_eq!(identities(&ecs.tasks_of("stays").await?), stay, "a container was restarted");
     writers.finish().await?;
     println!("{} acknowledged writes, none lost", writers.check(&cluster.apis()?).await?);
 
-    // The release itself shows whether its schema is older: if so, it can't read the log any more, says so and ends.
+    // The previous release can't read the log any more, says so and ends.
     cluster.command(&["controller", "finish-upgrade"])?.ok()?;
     let last = &mut cluster.controllers[2];
     last.stop().await?;
     last.program = released;
     last.start()?;
-    if has_older_schema {
-        let status = last.take_process()?.ended(READY_MAX).await?;
-        let said = last.said();
-        assert!(!status.success() && said.contains("this build knows only"), "{status} {said}");
-    } else {
-        cluster.ready().await?;
-        writers.check(&cluster.apis()?).await?;
-    }
+    let status = last.take_process()?.ended(READY_MAX).await?;
+    let said = last.said();
+    assert!(!status.success() && said.contains("this build knows only"), "{status} {said}");
     cluster.finish().await
-}
-
-/// Whether a release has the services beside ECS, such as EC2 and ACM.
-fn has_other_services(release: &Release) -> bool {
-    release.folder.join("proto/drydock/acm").is_dir()
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs releases"]
-async fn whatever_needs_this_release_ends_the_upgrade_and_nothing_else_does() -> Result<()> {
-    for release in releases::all()? {
-        end_the_upgrade(&release).await.with_context(|| format!("from {}", release.name))?;
+async fn ordinary_and_refused_writes_leave_the_way_back_and_the_audit_trail_names_its_end() -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let program = releases::previous()?.unpack(folder.path())?;
+    let mut cluster = Cluster::start(Options { controllers: 1, instances: 0, program, ..Options::default() }).await?;
+    replace(&mut cluster, 0, &drydock_tests::binary()).await?;
+    cluster.run("cluster create old")?;
+    cluster.run("cluster delete old")?;
+    ensure!(cluster.command(&["service", "scale", "none", "1"])?.code != 0);
+    ensure!(can_go_back(&cluster)?);
+    cluster.run("controller finish-upgrade")?;
+    ensure!(!can_go_back(&cluster)?);
+    crate::says(&cluster, &["audit"], &["FinishUpgrade"]).await?;
+    cluster.finish().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs releases"]
+async fn members_of_the_release_before_the_previous_one_are_told_to_upgrade() -> Result<()> {
+    upgrade_all_together(&releases::named("2459d48")?).await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "full; needs releases"]
+async fn so_are_those_of_all_older_releases() -> Result<()> {
+    for release in releases::older()? {
+        upgrade_all_together(&release).await.with_context(|| format!("from {}", release.name))?;
     }
     Ok(())
 }
 
-async fn end_the_upgrade(release: &Release) -> Result<()> {
+/// All are killed. The last controller and the agent come back with their old program first.
+async fn upgrade_all_together(release: &Release) -> Result<()> {
+    const ADVICE: &str = "upgrade Drydock on its machine";
     let folder = tempfile::tempdir()?;
-    let program = release.unpack(folder.path())?;
-    type Use = fn(&Cluster) -> Result<()>;
-    let finish: Use = |cluster| cluster.command(&["controller", "finish-upgrade"])?.ok().map(drop);
-    let since_first_release: [Use; 1] = [|cluster| {
-        let setting = json!({ "name": "defaultLogDriverMode", "value": "non-blocking" });
-        done(&cluster.controllers[0].aws_address, "PutAccountSettingDefault", &setting).map(drop)
-    }];
-    let subnets = |cluster: &Cluster| -> Result<String> {
-        let answer =
-            call_query(&cluster.controllers[0].aws_address, "ec2", "Action=DescribeSubnets&Version=2016-11-15")?;
-        let (_, rest) = answer.body.split_once("<subnetId>").with_context(|| answer.body.clone())?;
-        Ok(rest.chars().take_while(|letter| *letter != '<').collect())
-    };
-    let (old, new) = since_first_release.split_at(has_other_services(release).into());
-    for what_is_new in new.iter().chain([&finish]) {
-        let options = Options { controllers: 1, instances: 0, program: program.clone(), ..Options::default() };
-        let mut cluster = Cluster::start(options).await?;
-        replace(&mut cluster, 0, &drydock_tests::binary()).await?;
-        // A release with this program's schema leaves no upgrade to finish.
-        let has_older_schema = can_go_back(&cluster)?;
-        cluster.command(&["cluster", "create", "old"])?.ok()?;
-        cluster.command(&["cluster", "delete", "old"])?.ok()?;
-        cluster.command(&["cluster", "delete", "old"])?;
-        cluster.command(&["load-balancer", "list"])?.ok()?;
-        let target = "AmazonEC2ContainerRegistry_V20150921.DescribeRepositories";
-        ensure!(call_in(&cluster.controllers[0].aws_address, "us-east-1/ecr", target, &json!({}))?.status == 200);
-        let default_subnet = subnets(&cluster)?;
-        old.iter().try_for_each(|known| known(&cluster))?;
-        ensure!(cluster.command(&["service", "scale", "none", "1"])?.code != 0);
-        ensure!(can_go_back(&cluster)? == has_older_schema);
-        what_is_new(&cluster)?;
-        ensure!(!can_go_back(&cluster)?);
-        ensure!(subnets(&cluster)? == default_subnet);
-        cluster.finish().await?;
+    let options = Options { instances: 1, program: release.unpack(folder.path())?, ..Options::default() };
+    let mut cluster = Cluster::start(options).await?;
+    let ecs = Ecs { apis: cluster.apis()? };
+    ecs.register(&web("site", "nginx:1")).await?;
+    ecs.create_service("stays", "site:1", 2).await?;
+    ecs.stable("stays").await?;
+    let stay = identities(&ecs.tasks_of("stays").await?);
+    for member in &mut cluster.controllers {
+        member.kill()?;
     }
-    Ok(())
+    for member in &mut cluster.controllers[..2] {
+        member.program = drydock_tests::binary();
+        member.start()?;
+    }
+    cluster.agents[0].take_process()?.ended(READY_MAX).await?;
+    ensure!(cluster.agents[0].said().contains(ADVICE), "{}", cluster.agents[0].said());
+    cluster.controllers[2].start()?;
+    wait::holds("the old controller says why it can't take part", READY_MAX, async || {
+        let said = cluster.controllers[2].said();
+        ensure!(said.contains(ADVICE) || said.contains("this build knows only"), "{said}");
+        Ok(())
+    })
+    .await?;
+
+    cluster.controllers[2].kill()?;
+    for member in cluster.controllers[2..].iter_mut().chain(&mut cluster.agents) {
+        member.program = drydock_tests::binary();
+        member.start()?;
+    }
+    cluster.ready().await?;
+    ecs.stable("stays").await?;
+    assert_eq!(identities(&ecs.tasks_of("stays").await?), stay, "a container was restarted");
+    cluster.call_table("kinesis:CreateStream", json!({ "StreamName": "orders", "ShardCount": 1 })).await?;
+    cluster.finish().await
 }
 
 #[tokio::test]
 #[ignore = "needs releases"]
 async fn data_and_command_line_of_the_latest_release_are_taken() -> Result<()> {
-    take_data_and_commands(vec![releases::named(LATEST)?]).await
+    take_data_and_commands(vec![releases::previous()?]).await
 }
 
 #[tokio::test]
 #[ignore = "full; needs releases"]
 async fn data_and_command_lines_of_the_older_releases_are_taken() -> Result<()> {
-    take_data_and_commands(releases::all()?.into_iter().filter(|release| release.name != LATEST).collect()).await
+    take_data_and_commands(releases::older()?).await
 }
 
 async fn take_data_and_commands(releases: Vec<Release>) -> Result<()> {
@@ -244,17 +232,10 @@ async fn replace(cluster: &mut Cluster, at: usize, program: &Path) -> Result<()>
 }
 
 /// All have this release for a while and one of them writes, but nobody uses what is new: the last one can return.
-async fn there_and_back(
-    cluster: &mut Cluster,
-    writers: &Writers,
-    released: &Path,
-    has_older_schema: bool,
-) -> Result<()> {
-    // The command is refused for this reason, unless both releases have the same schema and it has nothing to do.
+async fn there_and_back(cluster: &mut Cluster, writers: &Writers, released: &Path) -> Result<()> {
     let try_to_finish = |cluster: &Cluster, why: &str| {
         let ran = cluster.command(&["controller", "finish-upgrade"])?;
-        let is_right = if has_older_schema { ran.code != 0 && ran.stderr.contains(why) } else { ran.code == 0 };
-        ensure!(is_right, "{ran:?}");
+        ensure!(ran.code != 0 && ran.stderr.contains(why), "{ran:?}");
         Ok(())
     };
     try_to_finish(cluster, "upgrade the others")?;
@@ -264,7 +245,7 @@ async fn there_and_back(
     wait::holds("it leads", READY_MAX, async || cluster.command(&["controller", "transfer", &name])?.ok().map(drop))
         .await?;
     go_on(cluster, writers, WRITES_BETWEEN).await?;
-    ensure!(can_go_back(cluster)? == has_older_schema, "status must show a way back exactly if the schema is older");
+    ensure!(can_go_back(cluster)?, "status must show the way back");
     // While it is down for that, nothing may close the way.
     cluster.controllers[2].stop().await?;
     cluster.leader().await?;
@@ -283,7 +264,7 @@ fn can_go_back(cluster: &Cluster) -> Result<bool> {
 /// treats otherwise once all are new.
 async fn write_one_of_each(cluster: &Cluster, ecs: &Ecs, release: &Release) -> Result<()> {
     let url = format!("http://{}", cluster.controllers[0].aws_address);
-    for script in ["clients.py"].into_iter().chain(has_other_services(release).then_some("around.py")) {
+    for script in ["clients.py", "around.py"] {
         let mut fill = Command::new("python3");
         fill.arg(release.script(script)).args(["fill", &url]).env("AWS_EC2_METADATA_DISABLED", "true");
         Run::of(&mut fill)?.ok()?;
@@ -346,23 +327,6 @@ async fn stop_a_deployment(cluster: &Cluster, ecs: &Ecs) -> Result<()> {
     })
     .await
     .map(drop)
-}
-
-/// The first machine has this release, and one of the others leads: whoever asks there for what these don't know is told what to do,
-/// and nothing is said to be wrong with them.
-async fn what_is_new_waits(cluster: &Cluster) -> Result<()> {
-    wait::holds("one of the earlier release leads", READY_MAX, async || {
-        cluster.command(&["controller", "transfer", &cluster.controllers[1].name])?.ok().map(drop)
-    })
-    .await?;
-    wait::holds("what is new waits", READY_MAX, async || {
-        let refused = request_certificate(&cluster.controllers[0].aws_address, "shop.example")?;
-        ensure!(refused.status == 503 && refused.body.contains("upgrade the others"), "{refused:?}");
-        Ok(())
-    })
-    .await?;
-    let endpoint = &cluster.controllers[0].api_address;
-    cluster.command(&["--endpoint", endpoint, "status"])?.ok().map(drop)
 }
 
 /// Asks each controller for the log groups: how many bytes they have is known to the leader, which may be of another release.

@@ -39,7 +39,7 @@ use drydock_words::short::times;
 pub use formats::painted;
 use formats::{ReportFile, ReportFormat, Style};
 use offline::Templates;
-pub use offline::{Version, check_stack_name, examine_change, examine_templates, note_matched_files};
+pub use offline::{DEFAULT_STACK, Version, check_stack_name, examine_change, examine_templates, note_matched_files};
 pub(crate) use offline::{now, stack_of};
 use summary::{Demand, Summary};
 
@@ -170,7 +170,7 @@ impl Arguments {
             || ((self.given_templates().is_given() || self.against.is_some()) && self.paths().is_empty())
     }
 
-    /// The folders and files to check as a project. Those of `-f` count too, unless all of them are templates.
+    /// The folders and files to check as a project. Those of `-f` count too.
     #[must_use]
     pub fn paths(&self) -> &[PathBuf] {
         if self.paths.is_empty() { self.templates.project_files() } else { &self.paths }

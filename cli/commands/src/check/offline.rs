@@ -21,17 +21,15 @@ use drydock_words::defaults::{DEFAULT_ACCOUNT, DEFAULT_REGION};
 use super::bounds::Bounds;
 use super::{Base, Files, Transition, fields};
 use crate::stack::assembly;
-use crate::stack::source::{self, StackInputs, Wanted, wrong};
+use crate::stack::source::{StackInputs, Wanted, wrong};
 
-/// It is short, because templates build names of limited length from it.
-const DEFAULT_STACK: &str = "app";
-const TERRAFORM_ENDINGS: [&str; 4] = [".tf", ".tf.json", ".tofu", ".hcl"];
+/// The stack of a single template. The name is short, because templates build names of limited length from it.
+pub const DEFAULT_STACK: &str = "app";
 
 /// The templates to check in place of a cluster.
 #[derive(Debug, Args)]
 pub(super) struct Templates {
-    /// Checks a CloudFormation template, without a cluster. If you repeat it, each stack is named after its file, and can import the
-    /// exports of the earlier ones.
+    /// The same as a PATH, and can be repeated. A template can also come from a pipe.
     #[arg(short, long = "file", value_name = "FILE", conflicts_with = "cdk")]
     files: Vec<PathBuf>,
     /// Checks the folder that `cdk synth` has written, without a cluster or Docker.
@@ -57,19 +55,10 @@ fn parse_account(text: &str) -> Result<String, &'static str> {
     if is_valid { Ok(text.to_owned()) } else { Err("an account's id has 12 digits") }
 }
 
-/// Whether a path is certainly no template. A broken template must still get the errors of a template.
-fn is_of_project(path: &Path) -> bool {
-    let name = path.file_name().unwrap_or_default().to_string_lossy();
-    if path.is_dir() || name == "drydock.yaml" || TERRAFORM_ENDINGS.iter().any(|ending| name.ends_with(ending)) {
-        return true;
-    }
-    // A pipe can be read only once.
-    let Some(text) = path.is_file().then(|| source::read(path).ok()).flatten() else { return false };
-    let has_key = |key: &str| {
-        text.contains(&format!("\"{key}\"")) || text.lines().any(|line| line.starts_with(&format!("{key}:")))
-    };
-    !has_key("Resources")
-        && ["containerDefinitions", "serviceName", "taskDefinition", "services"].into_iter().any(has_key)
+/// A pipe or the standard input has no repository around it, and can be read only once.
+fn is_stream(path: &Path) -> bool {
+    let is_device = path.parent().is_some_and(|folder| ["/dev", "/dev/fd"].map(Path::new).contains(&folder));
+    is_device || !(path.is_file() || path.is_dir())
 }
 
 /// The stacks of one region of an account.
@@ -102,9 +91,9 @@ impl Templates {
         }
     }
 
-    /// The files of `-f`, if one of them is no template.
+    /// The files of `-f`, unless one of them is a stream.
     pub(super) fn project_files(&self) -> &[PathBuf] {
-        if self.files.iter().any(|file| is_of_project(file)) { &self.files } else { &[] }
+        if self.files.iter().any(|file| is_stream(file)) { &[] } else { &self.files }
     }
 
     pub(super) fn read(&self, context: &Context) -> Result<Vec<Wanted>, Failure> {

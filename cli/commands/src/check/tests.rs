@@ -152,19 +152,13 @@ fn a_folder_is_represented_by_the_file_of_its_stack() {
 }
 
 #[test]
-fn anything_but_templates_is_checked_as_a_project() {
+fn the_option_for_a_file_is_a_path_unless_it_names_a_stream() {
     let folder = tempfile::tempdir().unwrap();
-    for (name, content, is_project) in [
-        ("stack.yaml", SHOP, false),
-        ("broken.yaml", "Resources: [", false),
-        ("main.tf", "", true),
-        ("task.json", r#"{ "family": "web", "containerDefinitions": [] }"#, true),
-        ("compose.yaml", "services:\n  web: {}", true),
-    ] {
-        let file = folder.path().join(name);
-        std::fs::write(&file, content).unwrap();
-        let arguments = parse(&["-f", file.to_str().unwrap(), "-p", "A=b"]).unwrap();
-        assert_eq!((arguments.paths().len(), arguments.is_offline()), (usize::from(is_project), !is_project), "{name}");
+    let file = folder.path().join("stack.yaml");
+    std::fs::write(&file, SHOP).unwrap();
+    for (path, is_project) in [(file.to_str().unwrap(), true), ("/dev/stdin", false), ("/dev/fd/63", false)] {
+        let arguments = parse(&["-f", path, "-p", "A=b"]).unwrap();
+        assert_eq!((arguments.paths().len(), arguments.is_offline()), (usize::from(is_project), !is_project), "{path}");
     }
     let arguments = parse(&["infra", "app", "-p", "A=b", "--account-id", "111111111111"]).unwrap();
     assert_eq!((arguments.paths().len(), arguments.is_offline(), arguments.demand()), (2, false, Demand::AnyService));

@@ -356,7 +356,7 @@ impl Children {
             "metrics": metrics,
             "insecure": !self.layout.listen.is_loopback(),
             "docker_host": self.exposure.low_ports_engine,
-            "never_resend": self.traffic.never_resend,
+            "never_resend": self.traffic.never_resend || self.like_aws,
             "access_logs": self.traffic.access_logs,
             // Clients and targets share this machine, so further threads would mostly wake each other and compete with them.
             "threads": 1,

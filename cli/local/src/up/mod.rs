@@ -247,8 +247,8 @@ pub struct TrafficFlags {
     /// Stops a draining task as soon as its requests have finished, instead of after the whole deregistration delay as on AWS.
     #[arg(long)]
     end_drains_early: bool,
-    /// Fails a request, as AWS does, if its target can't be reached or closes an idle connection just as the request is sent. By default,
-    /// the request is retried.
+    /// Fails a request, as AWS does, if its target can't be reached or closes an idle connection just as the request is sent, even with
+    /// --like-aws=false.
     #[arg(long)]
     never_resend: bool,
     /// Writes the access logs of load balancers into this folder.

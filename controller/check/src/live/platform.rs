@@ -160,8 +160,8 @@ fn of_problem(account: &Account<'_>, problem: &ServiceProblem) -> Option<Draft> 
         "permission" => return None,
         // The daemon's component has the same problem, and is joined with its cause.
         "daemon" => return None,
-        // A hold of `drydock dev` is no fault of the stack.
-        "held" => return None,
+        // Neither a hold of `drydock dev` nor an outdated edge is a fault of the stack.
+        "held" | "upgrade" => return None,
         "disk" => crate::machine::fault(verdict, resource, message)
             .fix("Repair the disk of the agent's data folder, or make room on it. The agent's log names the folder."),
         "loop" => EVENT_LOOP

@@ -219,7 +219,7 @@ pub(super) const LIMIT_REACHED: Rule = Rule {
 };
 pub(super) const RECORDS_LOST: Rule = Rule {
     name: drydock_kit::shards::LOSS_FINDING,
-    meaning: "A stream's records were evicted from a full store, or expired before a function or Firehose got them.",
+    meaning: "A stream's records expired before a function or Firehose got them, or a damaged disk has lost them.",
     consequence: Consequence::Unspecified,
     aws_errors: &[],
 };

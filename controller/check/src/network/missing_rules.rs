@@ -1,35 +1,17 @@
-//! The missing ingress rules of `awsvpc` services, in the form that the fields of earlier releases have.
-
-use std::collections::BTreeMap;
+//! The ingress rules that `awsvpc` tasks lack for their load balancers. They explain failed health checks.
 
 use drydock_proto::control::{MissingRule, NamedGroup};
-use drydock_state::row::{ServiceRow, TaskRow};
+use drydock_state::row::TaskRow;
 
-use super::cached;
-use super::callees::Callees;
 use super::model::Model;
 use super::packets::Traffic;
 use super::party::Party;
 use super::placement::Placement;
-use super::required::{balancers, calls};
-use super::rules::MISSING_INGRESS;
+use super::required::balancers;
 use crate::{Account, Unreadable, Workload};
 
 /// Rules of one service. The others are left out.
 const RULES_MAX: usize = 50;
-
-/// The rules that are missing for traffic to a service, and for the calls that its variables suggest.
-#[must_use]
-pub fn missing_rules(account: &Account<'_>, service: &ServiceRow) -> Vec<MissingRule> {
-    let by_service = cached(&account.network.missing_rules, || of_region(Model::of(account)?));
-    let arn = account
-        .query
-        .state
-        .cluster(service.key.cluster)
-        .map(|cluster| account.query.arns(cluster).service(&service.name));
-    // The findings say so if the network can't be read.
-    by_service.ok().zip(arn).and_then(|(by_service, arn)| by_service.get(&arn).cloned()).unwrap_or_default()
-}
 
 /// The rules that are missing for load balancers to reach a task, even one of a revision that was rolled back.
 #[must_use]
@@ -50,7 +32,7 @@ pub(crate) fn drops_balancer_traffic(account: &Account<'_>, workload: &Workload<
     rules.is_ok_and(|rules| !rules.is_empty())
 }
 
-fn rule(model: Model<'_, '_>, sender: Option<&Party>, receiver: &Party, traffic: Traffic) -> MissingRule {
+fn rule(model: Model<'_, '_>, sender: &Party, receiver: &Party, traffic: Traffic) -> MissingRule {
     let named = |id: &String| NamedGroup {
         id: id.clone(),
         name: model.layout.groups.get(id).map(|group| group.resource.name.clone()).unwrap_or_default(),
@@ -59,9 +41,9 @@ fn rule(model: Model<'_, '_>, sender: Option<&Party>, receiver: &Party, traffic:
         groups: receiver.groups.iter().map(named).collect(),
         protocol: traffic.protocol.name().to_lowercase(),
         port: traffic.ports.first,
-        source_groups: sender.into_iter().flat_map(|sender| &sender.groups).map(named).collect(),
-        source_address: sender.and_then(|sender| sender.address).map(|address| address.to_string()).unwrap_or_default(),
-        ..MissingRule::default()
+        source_groups: sender.groups.iter().map(named).collect(),
+        source_address: sender.address.map_or_default(|address| address.to_string()),
+        load_balancer: String::new(),
     }
 }
 
@@ -77,57 +59,8 @@ fn of_balancers(model: Model<'_, '_>, placement: &Placement<'_>) -> Result<Vec<M
     for target in balancers::targets(model, placement)? {
         for (sender, traffic, _) in target.dropped_here(model, placement) {
             let load_balancer = target.balancer.party.resource.name.clone();
-            add(&mut rules, MissingRule { load_balancer, ..rule(model, Some(&sender.party), tasks, traffic) });
+            add(&mut rules, MissingRule { load_balancer, ..rule(model, &sender.party, tasks, traffic) });
         }
     }
     Ok(rules)
-}
-
-fn of_region(model: Model<'_, '_>) -> Result<BTreeMap<String, Vec<MissingRule>>, Unreadable> {
-    let placements = model.placements()?;
-    let callees = Callees::new(model, &placements)?;
-    let services = placements.iter().filter(|placement| placement.revision().is_some());
-    let services: Vec<(&Placement<'_>, &Party)> =
-        services.filter_map(|placement| Some((placement, placement.tasks.as_deref()?))).collect();
-    // By ARN, each with its name in a rule.
-    let mut receivers = BTreeMap::<&str, (&Party, &str)>::new();
-    for server in model.inventory()?.servers.iter().filter(|server| !server.is_only_recorded) {
-        if let Some(host) = server.hosts.first() {
-            receivers.insert(&server.party.resource.id, (&server.party, host));
-        }
-    }
-    let mut by_service = BTreeMap::<String, Vec<MissingRule>>::new();
-    for (placement, tasks) in &services {
-        receivers.insert(&tasks.resource.id, (tasks, &tasks.resource.name));
-        for rule in of_balancers(model, placement)? {
-            add(by_service.entry(tasks.resource.id.clone()).or_default(), rule);
-        }
-    }
-    for (placement, tasks) in &services {
-        for call in
-            calls::blocked_calls(model, placement, &callees).into_iter().filter(|call| call.fault.is(&MISSING_INGRESS))
-        {
-            let Some(&(receiver, name)) = call.callee.and_then(|callee| receivers.get(callee.id.as_str())) else {
-                continue;
-            };
-            let rule = MissingRule {
-                caller: tasks.resource.name.clone(),
-                callee: name.to_owned(),
-                ..rule(model, Some(tasks), receiver, call.requirement.traffic)
-            };
-            add(by_service.entry(tasks.resource.id.clone()).or_default(), rule.clone());
-            add(by_service.entry(receiver.resource.id.clone()).or_default(), rule);
-        }
-    }
-    for (placement, tasks) in &services {
-        let rules = by_service.entry(tasks.resource.id.clone()).or_default();
-        // A rule whose source is known says more than that a port is closed to everybody.
-        if rules.iter().all(|rule| rule.caller == tasks.resource.name)
-            && let Some(closed) =
-                calls::closed_name(model, placement).filter(|closed| closed.fault.is(&MISSING_INGRESS))
-        {
-            add(rules, rule(model, None, tasks, closed.requirement.traffic));
-        }
-    }
-    Ok(by_service)
 }

@@ -23,12 +23,11 @@ use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub(crate) use addresses::taken_addresses;
-use drydock_proto::control::MissingRule;
 use fault::{Fault, Faults};
 use inventory::Inventory;
 use layout::Layout;
 pub(crate) use missing_rules::drops_balancer_traffic;
-pub use missing_rules::{missing_rules, missing_rules_of_task};
+pub use missing_rules::missing_rules_of_task;
 use model::Model;
 pub(crate) use new_names::unknown_names;
 pub use observed::{dropped, unresolved};
@@ -45,18 +44,11 @@ pub(crate) struct Cache {
     /// By the name of their cluster.
     fleets: OnceCell<Result<BTreeMap<String, Vec<Fleet>>, Unreadable>>,
     inventory: OnceCell<Result<Inventory, Unreadable>>,
-    /// By the ARN of their service.
-    missing_rules: OnceCell<Result<BTreeMap<String, Vec<MissingRule>>, Unreadable>>,
 }
 
 impl Cache {
     pub(crate) const fn new() -> Self {
-        Self {
-            layout: OnceCell::new(),
-            fleets: OnceCell::new(),
-            inventory: OnceCell::new(),
-            missing_rules: OnceCell::new(),
-        }
+        Self { layout: OnceCell::new(), fleets: OnceCell::new(), inventory: OnceCell::new() }
     }
 }
 

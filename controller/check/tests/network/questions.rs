@@ -2,7 +2,7 @@
 
 use drydock_check::{Account, Workload, network};
 use drydock_kit::Query;
-use drydock_proto::control::{CheckPathRequest, HopOutcome, MissingRule, NetworkPath};
+use drydock_proto::control::{CheckPathRequest, HopOutcome, NetworkPath};
 use drydock_state::Command;
 use drydock_world::ec2::{done, made, subnet};
 use drydock_world::{World, elb, scope};
@@ -190,34 +190,6 @@ fn the_retired_platform_reads_secrets_outside_the_vpc() {
     assert!(network::start_failure(&account, &workload).is_some());
     workload.platform_version = Some("1.3.0".into());
     assert_eq!(network::start_failure(&account, &workload), None);
-}
-
-#[test]
-fn the_released_messages_name_the_missing_ingress_rules() {
-    let names =
-        "TaskGroup.GroupName = web; ApiGroup.GroupName = api; BalancerGroup.GroupName = alb; Balancer.Name = shop";
-    let call = "api tcp/8080 web web api";
-    for (edits, expected) in [
-        ("", ["", ""]),
-        ("Targets.HealthCheckPort = '8081'", ["", "web tcp/8081 alb 10.145.0.1 shop"]),
-        ("TaskGroup.In = [{tcp(8080), CidrIp: 10.145.1.0/24}]", ["", "web tcp/8080 alb 10.145.0.1 shop"]),
-        ("-ApiGroup.SecurityGroupIngress", [call, call]),
-        ("-ApiGroup.SecurityGroupIngress; -App.Environment", ["api tcp/8080", ""]),
-    ] {
-        let deployed = edited(&format!("{BACKEND}{names};{edits}"));
-        let account = deployed.account();
-        let describe = |rule: MissingRule| {
-            let source: String = rule.source_groups.iter().map(|group| group.name.as_str()).collect();
-            let target = format!("{} {}/{}", rule.groups[0].name, rule.protocol, rule.port);
-            let words = [target, source, rule.source_address, rule.load_balancer, rule.caller, rule.callee];
-            words.into_iter().filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ")
-        };
-        let services = deployed.state.services(account.workloads().unwrap()[0].cluster.id, None);
-        let rules: Vec<String> = services
-            .map(|service| network::missing_rules(&account, service).into_iter().map(describe).collect())
-            .collect();
-        assert_eq!(rules, expected, "{edits}");
-    }
 }
 
 #[test]

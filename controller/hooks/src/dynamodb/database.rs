@@ -298,7 +298,7 @@ impl Database {
             let mut request: actions::query::QueryRequest = parse(body)?;
             request.limit = Some(rows);
             let page = finish(actions::query::execute(&self.storage, request));
-            page.map(|page| Attempt { wants_more_rows: page.scanned_count == rows, page })
+            page.map(|page| Attempt { wants_more_rows: page.scanned_count == rows, likely_rows: None, page })
         };
         self.with_whole_items(&request.table_name, index.as_deref(), || render(&pages::read(request.limit, attempt)?))
     }
@@ -312,7 +312,7 @@ impl Database {
             let mut request: actions::scan::ScanRequest = parse(body)?;
             request.limit = Some(rows);
             let page = finish(actions::scan::execute(&self.storage, request));
-            page.map(|page| Attempt { wants_more_rows: page.scanned_count == rows, page })
+            page.map(|page| Attempt { wants_more_rows: page.scanned_count == rows, likely_rows: None, page })
         };
         self.with_whole_items(&request.table_name, index.as_deref(), || render(&pages::read(request.limit, attempt)?))
     }

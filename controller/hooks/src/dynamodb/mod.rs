@@ -10,15 +10,14 @@ mod pages;
 mod partitions;
 mod plan;
 mod statements;
-mod upgrade;
 mod worker;
 mod writes;
 
 use std::path::Path;
 use std::sync::Arc;
 
+use drydock_kit::Scope;
 use drydock_kit::proto::recorded;
-use drydock_kit::{SCHEMA_KEPT_DATA, Scope};
 use drydock_requests::{Request, Response};
 use drydock_state::Command;
 use drydock_storage::dynamodb::{access, adoption};
@@ -37,8 +36,6 @@ use crate::host::errors::ApiError;
 use crate::host::view::Version;
 use crate::{Client, Hooks, Host, Lane};
 
-/// The operations that the state serves by itself until an upgrade has ended.
-const RELEASED: [&str; 3] = ["DeleteItem", "GetItem", "PutItem"];
 /// The timers' calls that run at a time. Further calls wait.
 const TIMER_CALLS_MAX: usize = 16;
 /// Longer JSON is parsed and written on a blocking thread.
@@ -63,9 +60,8 @@ fn respond(request: &Request, json: String) -> Result<Response, ApiError> {
 }
 
 /// Whether the engine serves a request.
-fn needs_engine(host: &dyn Host, request: &Request) -> bool {
-    let operation = request.name().1;
-    access::is_about_items(operation) && (host.schema() >= SCHEMA_KEPT_DATA || !RELEASED.contains(&operation))
+fn needs_engine(request: &Request) -> bool {
+    access::is_about_items(request.name().1)
 }
 
 /// Works on this many bytes of JSON. Megabytes would keep an async thread from the controllers' heartbeats.
@@ -127,24 +123,13 @@ impl DynamoDb {
         worker.evaluate(plan, version).await
     }
 
-    async fn read_items(
-        &self,
-        host: &dyn Host,
-        request: &Request,
-        caller: &Caller,
-    ) -> Result<Option<Response>, ApiError> {
+    async fn read_items(&self, host: &dyn Host, request: &Request, caller: &Caller) -> Result<Response, ApiError> {
         // A lock must never be read from an old state, even while there is no leader.
         host.read_strong().await?;
-        if !needs_engine(host, request) {
-            return Ok(None);
-        }
-        if let Some(preview) = self.preview(host, request, &caller.scope).await? {
-            return respond(request, preview.response?).map(Some);
-        }
         // A plan may hold on to its version of the state, which a repair doesn't change.
         let evaluate = || async move { self.evaluate(plan(host, request, caller).await?, host.view().now()).await };
         let evaluation = with_repairs(host, evaluate).await?;
-        respond(request, evaluation.response?).map(Some)
+        respond(request, evaluation.response?)
     }
 }
 
@@ -160,7 +145,7 @@ impl Hooks for DynamoDb {
         request: &mut Request,
         caller: &Caller,
     ) -> Result<Option<Response>, ApiError> {
-        if access::is_about_items(request.name().1) { self.read_items(host, request, caller).await } else { Ok(None) }
+        if needs_engine(request) { self.read_items(host, request, caller).await.map(Some) } else { Ok(None) }
     }
 
     /// PartiQL's operations count as writes, but statements that only select need no leader and no lock.
@@ -168,8 +153,8 @@ impl Hooks for DynamoDb {
         let operation = request.name().1;
         let only_selects = operation.contains("Execute")
             && access::of(operation, &fields(&request)?).iter().all(access::Access::is_select);
-        if only_selects && let Some(response) = self.read_items(host, &request, client.caller).await? {
-            return Ok(host.answer(response));
+        if only_selects {
+            return Ok(host.answer(self.read_items(host, &request, client.caller).await?));
         }
         host.write(request, client.caller).await
     }
@@ -180,14 +165,8 @@ impl Hooks for DynamoDb {
         request: &Request,
         caller: &Caller,
     ) -> Result<Option<Response>, ApiError> {
-        if !needs_engine(host, request) {
+        if !needs_engine(request) {
             return Ok(None);
-        }
-        if let Some(preview) = self.preview(host, request, &caller.scope).await? {
-            let response = preview.response?;
-            if preview.writes.is_empty() {
-                return respond(request, response).map(Some);
-            }
         }
         respond(request, with_repairs(host, || Box::pin(self.write(host, request, caller))).await?).map(Some)
     }
@@ -202,11 +181,8 @@ impl Hooks for DynamoDb {
         request: &mut Request,
         caller: &Caller,
     ) -> Result<Option<Command>, ApiError> {
-        if !needs_engine(host, request) {
+        if !needs_engine(request) {
             return Ok(None);
-        }
-        if let Some(preview) = self.preview(host, request, &caller.scope).await? {
-            preview.response?;
         }
         let request = &*request;
         with_repairs(host, || Box::pin(self.command_for_timer(host, request, caller))).await.map(Some)

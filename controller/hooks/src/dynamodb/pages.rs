@@ -10,6 +10,8 @@ pub(super) struct Attempt<Page> {
     pub(super) page: Page,
     /// The page has ended only because the attempt had no more rows.
     pub(super) wants_more_rows: bool,
+    /// The rows that would fill the page, if the attempt can't cut a page that is too long.
+    pub(super) likely_rows: Option<usize>,
 }
 
 /// Reads with more and more rows, until the page is complete or has reached the request's own limit.
@@ -20,11 +22,11 @@ pub(super) fn read<Page, Error>(
     let limit = limit.unwrap_or(usize::MAX);
     let mut rows = FIRST_ROWS.min(limit);
     loop {
-        let Attempt { page, wants_more_rows } = attempt(rows)?;
+        let Attempt { page, wants_more_rows, likely_rows } = attempt(rows)?;
         if !wants_more_rows || rows == limit {
             return Ok(page);
         }
-        rows = rows.saturating_mul(GROWTH).min(limit);
+        rows = likely_rows.unwrap_or(usize::MAX).clamp(rows + 1, rows.saturating_mul(GROWTH)).min(limit);
     }
 }
 
@@ -48,7 +50,7 @@ mod tests {
             let mut attempts = Vec::new();
             let page = read(limit, |rows| {
                 attempts.push(rows);
-                Ok::<_, ()>(Attempt { page: rows, wants_more_rows: rows < needed })
+                Ok::<_, ()>(Attempt { page: rows, wants_more_rows: rows < needed, likely_rows: None })
             });
             assert_eq!((page.ok(), &attempts[..]), (expected.last().copied(), expected));
         }
@@ -95,7 +97,7 @@ mod tests {
         for (operation, mut request, expected) in [
             ("Scan", json!({ "TableName": "orders" }), [943, 557]),
             ("Query", query, [943, 557]),
-            ("ExecuteStatement", statement, [1_024, 476]),
+            ("ExecuteStatement", statement, [937, 563]),
         ] {
             assert_eq!(pages(&exact, operation, request.clone()), [256], "{operation}");
             assert_eq!(pages(&large, operation, request.clone()), expected, "{operation}");
@@ -106,10 +108,13 @@ mod tests {
     }
 
     #[test]
-    fn a_statement_with_few_results_has_them_on_its_first_page() {
+    fn only_a_lookup_has_its_few_results_on_its_first_page() {
         let database = table(2_500);
         let select = |condition: &str| json!({ "Statement": format!("SELECT * FROM orders WHERE {condition}") });
         let pages = |request| pages(&database, "ExecuteStatement", request);
+        assert_eq!(pages(select("sk = 2400")), [0, 0, 1]);
+        assert_eq!(pages(select("pk = 'a' AND data = 'y'")), [0, 0, 0]);
+        assert_eq!(pages(select("pk = 'a' AND sk = 2400 OR pk = 'b'")), [1]);
         let mut lookup = select("pk IN ['a', 'b'] AND sk IN [3, 2400]");
         assert_eq!(pages(lookup.clone()), [2]);
         // A limit counts the evaluated items, here of two parts.
@@ -123,7 +128,7 @@ mod tests {
 
     #[test]
     fn the_capacity_of_a_statement_covers_all_that_it_has_read() {
-        let request = json!({ "Statement": "SELECT * FROM orders WHERE sk = 1", "ReturnConsumedCapacity": "INDEXES" });
+        let request = json!({ "Statement": "SELECT * FROM orders WHERE pk IN ['a', 'b'] AND sk = 1", "ReturnConsumedCapacity": "INDEXES" });
         let page: Value = table(2_500).execute("ExecuteStatement", &request.to_string()).unwrap().parse().unwrap();
         let used = &page["ConsumedCapacity"];
         // 2,500 items of 1,112 bytes are 339.4 units of 8 KiB, and each of three parts is rounded up.

@@ -1,14 +1,16 @@
 //! The pages of PartiQL statements.
 //!
-//! The library would load the whole table for one page, so the table is read in parts of about 1 MB. A page still ends only when its
-//! *results* have 1 MB, because the library also scans for lookups such as `pk IN [1, 2]`, whose items AWS has on the first page.
+//! The library would load the whole table for one page, so the table is read in parts of about 1 MB. As on AWS, a page ends after one
+//! part, however few results it has. The library also scans for lookups such as `pk IN [1, 2]`, whose items AWS has on the first page, so
+//! those go on until their *results* have 1 MB.
 
 use std::collections::HashMap;
 
+use drydock_storage::dynamodb::statement;
 use dynoxide::AttributeValue;
 use dynoxide::actions::execute_statement::{ExecuteStatementRequest, ExecuteStatementResponse, execute};
 use dynoxide::storage::Storage;
-use dynoxide::types::{CapacityDetail, ConsumedCapacity, item_size};
+use dynoxide::types::{CapacityDetail, ConsumedCapacity, GlobalSecondaryIndex, KeySchemaElement, KeyType, item_size};
 
 use super::database::{Result, finish, parse};
 use super::pages::{self, Attempt};
@@ -32,6 +34,7 @@ pub(super) fn run(storage: &Storage, body: &str) -> Result<ExecuteStatementRespo
     if request.parameters.iter().flatten().any(|value| matches!(value, AttributeValue::L(_) | AttributeValue::M(_))) {
         return finish(execute(storage, request));
     }
+    let is_lookup = names_several_partitions(storage, &request.statement)?;
     let mut page = ExecuteStatementResponse { next_token: request.next_token, ..Default::default() };
     let (mut rows_left, mut bytes) = (request.limit, 0);
     loop {
@@ -43,10 +46,24 @@ pub(super) fn run(storage: &Storage, body: &str) -> Result<ExecuteStatementRespo
         }
         page.consumed_capacity = sum(page.consumed_capacity, response.consumed_capacity, add_capacity);
         page.next_token = response.next_token;
-        if page.next_token.is_none() || rows_left == Some(0) || bytes >= PAGE_BYTES as usize {
+        if !is_lookup || page.next_token.is_none() || rows_left == Some(0) || bytes >= PAGE_BYTES as usize {
             return Ok(page);
         }
     }
+}
+
+/// Whether a statement may select from a list of partitions. The library itself reports a wrong statement, table or index.
+fn names_several_partitions(storage: &Storage, text: &str) -> Result<bool> {
+    let Some((table_name, index_name)) = statement::table_and_index(text) else { return Ok(false) };
+    let Some(table) = storage.get_table_metadata(table_name)? else { return Ok(false) };
+    let indexes: Vec<GlobalSecondaryIndex> = table.gsi_definitions.as_deref().map_or(Ok(Vec::new()), parse)?;
+    let keys: Vec<KeySchemaElement> = match indexes.into_iter().find(|one| Some(&*one.index_name) == index_name) {
+        Some(index) => index.key_schema,
+        None => parse(&table.key_schema)?,
+    };
+    Ok(keys
+        .iter()
+        .any(|key| key.key_type == KeyType::HASH && statement::may_list_partitions(text, &key.attribute_name)))
 }
 
 /// Only the consumed capacity tells how much the library has read.
@@ -62,8 +79,16 @@ fn read_part(storage: &Storage, body: &str, token: Option<&str>, limit: Option<u
         let mut response = finish(execute(storage, request))?;
         let units = response.consumed_capacity.as_ref().map_or(0.0, |used| used.capacity_units);
         response.consumed_capacity.take_if(|_| hides_capacity);
-        let wants_more_rows = response.next_token.is_some() && units * unit_bytes <= f64::from(PAGE_BYTES);
-        Ok(Attempt { wants_more_rows, page: Part { response, rows } })
+        let share = units * unit_bytes / f64::from(PAGE_BYTES);
+        let wants_more_rows = response.next_token.is_some() && share < 1.0;
+        #[allow(
+            clippy::cast_possible_truncation,
+            clippy::cast_precision_loss,
+            clippy::cast_sign_loss,
+            reason = "an estimate"
+        )]
+        let likely_rows = Some((rows as f64 / share).ceil() as usize);
+        Ok(Attempt { wants_more_rows, likely_rows, page: Part { response, rows } })
     })
 }
 

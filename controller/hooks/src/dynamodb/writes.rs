@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use drydock_kit::Origin::{Aws, Gap};
 use drydock_kit::proto::recorded::{self, WriteResourceRequest};
-use drydock_kit::{Call, SCHEMA_FAIR_STORES, Scope, refused};
+use drydock_kit::{Call, Scope, refused};
 use drydock_requests::Request;
 use drydock_state::{Command, Outcome};
 use drydock_storage::dynamodb::commit::{self, Commit};
@@ -151,12 +151,12 @@ async fn command(host: &dyn Host, commit: Arc<Commit>, caller: &Caller) -> Resul
     }
     if json.len() > drydock_messaging::parts::PART_BYTES {
         // The parts of a refused commit would take the room of other requests until they expire.
-        commit.check_room(&host.view().now().state, &caller.scope, SCHEMA_FAIR_STORES)?;
+        let state = &host.view().now().state;
+        commit.check_room(state, &caller.scope, state.schema())?;
     }
     let write =
         WriteResourceRequest { service: "dynamodb".to_owned(), operation: commit::OPERATION.to_owned(), request: json };
     let assembly = parts::store(host, &write, caller).await?;
     let request = assembly.map_or_else(|| write.encode_to_vec(), |assembly| assembly.encode());
-    let operation = commit.operation(&host.view().now().state, &caller.scope);
-    Ok(Command::Call(Call { operation: operation.to_owned(), request }))
+    Ok(Command::Call(Call { operation: commit::ATTEMPT.to_owned(), request }))
 }

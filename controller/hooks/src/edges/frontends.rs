@@ -107,6 +107,7 @@ fn of_distribution(finder: &Finder<'_>, scope: &Scope, frontend: &Frontend, mode
         }
     };
     distribution.skips_unsupported = mode == Mode::Development;
+    distribution.admits_unsigned_requests = !state.settings().like_aws;
     let origins = distribution.behaviors.iter().flat_map(|behavior| &behavior.origins);
     let idle_s = origins.map(|origin| origin.read_timeout_s).max().unwrap_or(0).saturating_add(VIEWER_PATIENCE_S);
     let listener =

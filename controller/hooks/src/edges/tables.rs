@@ -18,6 +18,7 @@ use crate::{Host, holds, like_aws};
 #[derive(PartialEq)]
 struct Circumstances {
     is_closed: bool,
+    like_aws: bool,
     edges_version: u64,
     wants_spans: bool,
     closed_listeners: BTreeSet<String>,
@@ -33,11 +34,12 @@ pub struct Tables {
 }
 
 impl Tables {
-    /// The message that brings the edge to a version, if it needs one. An edge that takes no changes gets the whole table each time.
-    pub fn next(&mut self, host: &dyn Host, now: &Arc<Version>, takes_changes: bool) -> Option<Table> {
+    /// The message that brings the edge to a version, if it needs one.
+    pub fn next(&mut self, host: &dyn Host, now: &Arc<Version>) -> Option<Table> {
         let (state, services) = (&now.state, host.services());
         let circumstances = Circumstances {
             is_closed: host.is_closed() || Trust::of(state).required,
+            like_aws: state.settings().like_aws,
             edges_version: Trust::of(state).edges_version,
             wants_spans: services.traces.wants_own_spans(state),
             closed_listeners: services.like_aws.closed_listeners(state),
@@ -51,7 +53,7 @@ impl Tables {
                 let mut change = routing::changes(&earlier.state, state);
                 self.registries.add_changes(&earlier.state, state, &mut change);
                 self.frontends.add_changes(&earlier.state, state, mode, &mut change);
-                change.map(|table| if table.is_change && !takes_changes { routing::table(state) } else { table })?
+                change?
             }
             None => routing::table(state),
         };

@@ -5,7 +5,6 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard};
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
 use drydock_leader::Pace;
-use drydock_leader::limits::CLOCK_OFF_MS;
 use drydock_state::Millis;
 
 /// Those of a controller's machine; a test may have it on one whose clocks are wrong.
@@ -52,16 +51,14 @@ pub struct Clock {
     pace: Mutex<Pace>,
     /// How far the wall clock is ahead of what the controllers' say together, in milliseconds.
     off: Mutex<Option<i64>>,
-    /// How far what they said last was ahead of [`Self::running`], and whether that has ever jumped ahead.
-    agreed: Mutex<(Option<Millis>, bool)>,
     /// Held while a proposal gets its time and its place in the log, so that none has a time of before the state's was set.
     setting: RwLock<()>,
 }
 
 impl Clock {
     pub fn new(clocks: Clocks) -> Self {
-        let (pace, off, agreed, setting) = Default::default();
-        Self { clocks, started: Instant::now(), pace, off, agreed, setting }
+        let (pace, off, setting) = Default::default();
+        Self { clocks, started: Instant::now(), pace, off, setting }
     }
 
     fn pace(&self) -> MutexGuard<'_, Pace> {
@@ -80,10 +77,6 @@ impl Clock {
 
     /// The controllers' wall clocks say this together.
     pub fn look(&self, wall: Option<Millis>) {
-        if let Some(wall) = wall.map(|wall| wall.saturating_sub(self.running())) {
-            let (before, has_jumped) = &mut *self.agreed.lock().unwrap_or_else(PoisonError::into_inner);
-            *has_jumped |= before.replace(wall).is_some_and(|before| wall >= before.saturating_add(CLOCK_OFF_MS));
-        }
         self.pace().look(wall, self.running());
         let off = wall.map(|wall| apart(self.wall_ms(), wall));
         *self.off.lock().unwrap_or_else(PoisonError::into_inner) = off;
@@ -99,21 +92,6 @@ impl Clock {
     pub fn to_set(&self) -> Option<Millis> {
         let _alone = self.setting.write().unwrap_or_else(PoisonError::into_inner);
         self.pace().to_set(self.running())
-    }
-
-    /// Whether [following](Self::follow) won't do: the state's time is behind clocks that were seen to jump, and not only because nothing
-    /// was written for a while; or it is ahead of clocks that are steady.
-    pub fn must_be_set(&self) -> bool {
-        match self.off().1.filter(|ahead| ahead.unsigned_abs() >= CLOCK_OFF_MS) {
-            Some(..0) => self.agreed.lock().unwrap_or_else(PoisonError::into_inner).1,
-            Some(_) => self.steady_ms().is_some(),
-            None => false,
-        }
-    }
-
-    /// Goes ahead with the clocks, where the state's time can't be set.
-    pub fn follow(&self) {
-        self.pace().follow();
     }
 
     /// Until this is dropped [`Self::now_ms`] is the latest that a proposal may carry.

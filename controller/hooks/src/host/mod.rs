@@ -86,8 +86,6 @@ pub trait Host: Send + Sync {
     fn earlier_outcome(&self, caller: &Caller) -> Option<Outcome>;
     /// Has the leader run [`super::Hooks::control`].
     async fn tell_leader(&self, caller: &Caller, method: &'static str, body: Vec<u8>) -> Result<(), ApiError>;
-    /// A copy of a state as the end of the upgrade would leave it. `None` unless all controllers have this release and the upgrade is open.
-    fn preview_upgrade(&self, state: &State) -> Option<State>;
     /// Stores bytes on a majority. The write that refers to them must be followed by [`Self::confirm_blob`].
     async fn store_blob(&self, bytes: Bytes) -> Result<Kept, BlobError>;
     async fn confirm_blob(&self, kept: Kept) -> Result<(), BlobError>;
@@ -115,11 +113,6 @@ impl dyn Host + '_ {
         let size = blobs.iter().map(|blob| blob.size).sum();
         let parts: Vec<Bytes> = self.stream_blobs(blobs, 0..size).await?.try_collect().await?;
         Ok(parts.concat())
-    }
-
-    /// The schema of the entries that the leader writes now.
-    pub(crate) fn schema(&self) -> u32 {
-        self.view().now().state.next_schema(0)
     }
 
     /// Fails until the leader may use its key for secrets.

@@ -16,15 +16,14 @@ use drydock_proto::agent::AnnounceLogMetricsRequest;
 use drydock_proto::logs::{FilterLogEventsRequest, FilterLogEventsResponse};
 use drydock_requests::stores::log_groups;
 use drydock_requests::{Request, Response, logs};
-use drydock_state::command::SCHEMA_CALLS;
 use drydock_state::{Command, State};
 use serde_json::Value;
 
-use crate::host::answers::{Answer, unexpected};
+use crate::host::answers::unexpected;
 use crate::host::caller::Caller;
 use crate::host::errors::ApiError;
 use crate::limits::TIMER_LOG_CALLS_MAX;
-use crate::{Client, Hooks, Host, Lane};
+use crate::{Hooks, Host, Lane};
 
 #[derive(Default)]
 pub(super) struct Logs {
@@ -55,16 +54,6 @@ pub fn read_embedded_metrics(host: &dyn Host, announcement: &AnnounceLogMetricsR
 impl Hooks for Logs {
     fn packages(&self) -> &'static [&'static str] {
         &["logs"]
-    }
-
-    async fn serve_write(&self, host: &dyn Host, request: Request, client: Client<'_>) -> Result<Answer, ApiError> {
-        if let Request::Logs(asked) = &request
-            && host.schema() < SCHEMA_CALLS
-            && let Some(response) = log_groups::described(&host.view().now().state, &client.caller.scope, asked)
-        {
-            return Ok(host.answer(Response::Logs(response?)));
-        }
-        host.write(request, client.caller).await
     }
 
     async fn serve_on_leader(

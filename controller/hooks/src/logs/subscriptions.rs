@@ -4,7 +4,6 @@ use drydock_kit::{ExceptionName, Scope};
 use drydock_logs::failures;
 use drydock_logs::filters::Subscription;
 use drydock_requests::Request;
-use drydock_state::command::SCHEMA_KEPT_DATA;
 use serde_json::Value;
 
 use super::calls;
@@ -55,7 +54,7 @@ pub(super) async fn deliver(
 pub(super) async fn test_destination(host: &dyn Host, request: &Request, caller: &Caller) -> Result<(), ApiError> {
     let fields = request.fields().map_err(|_| unexpected("PutSubscriptionFilter"))?;
     let subscription = Subscription::requested(&host.view().now().state, &caller.scope, &fields);
-    let Some(mut subscription) = subscription.filter(|_| host.schema() >= SCHEMA_KEPT_DATA) else { return Ok(()) };
+    let Some(mut subscription) = subscription else { return Ok(()) };
     let Some(message) = subscription.control_message(host.clock().now_ms()) else { return Ok(()) };
     host.dry_run(request, caller).await?;
     subscription.actor.creator.clone_from(&caller.principal);

@@ -1,19 +1,18 @@
 //! The SubscribeURL and UnsubscribeURL in SNS's messages. As on AWS they need no signature, because only the subscriber knows them.
 
 use axum::routing::MethodFilter;
-use drydock_kit::Origin::{self, Aws};
+use drydock_kit::Origin::Aws;
 use drydock_kit::refused;
 use drydock_messaging::LINK_PATH;
 use drydock_model::arn::{Scope, is_region_name};
 use drydock_requests::Request;
 use drydock_services::ALL;
-use drydock_state::command::SCHEMA_STRICTER;
 use http::Uri;
 use serde::Serialize;
 use serde_json::json;
 
 use crate::host::caller::Caller;
-use crate::host::errors::{ApiError, UPGRADE_FIRST};
+use crate::host::errors::ApiError;
 use crate::{Hooks, Host, Link, LinkResponse};
 
 /// The resource of a link, as the only field of a request.
@@ -57,10 +56,6 @@ pub(super) async fn follow(host: &dyn Host, uri: &Uri) -> Result<LinkResponse, A
         |name: &str| parameters.into_owned().find(|(key, _)| key == name).map_or_else(String::new, |(_, value)| value);
     let action = value("Action");
     let (subject, lookup) = match &*action {
-        // Earlier schemas have no links, and would treat the request like a signed request.
-        _ if host.schema() < SCHEMA_STRICTER => {
-            return Err(refused(Origin::Machine, "UnknownOperationException", UPGRADE_FIRST).into());
-        }
         "ConfirmSubscription" => (Subject::TopicArn(value("TopicArn")), "GetTopicAttributes"),
         "Unsubscribe" => (Subject::SubscriptionArn(value("SubscriptionArn")), "GetSubscriptionAttributes"),
         _ => return Err(refused(Aws, "MissingAction", "The link has no valid Action.").into()),

@@ -16,7 +16,6 @@ use drydock_model::published::{TASK_ENDPOINT, split_authority};
 use drydock_requests::{Request, Response};
 use drydock_services::ALL;
 use drydock_state::State;
-use drydock_state::command::SCHEMA_STRICTER;
 use http::Uri;
 pub(crate) use links::FormerLinks;
 use polls::Polls;
@@ -124,13 +123,11 @@ impl Messaging {
     async fn write_message(&self, host: &dyn Host, request: Request, client: Client<'_>) -> Result<Answer, ApiError> {
         let Client { caller, address, hangup, .. } = client;
         let Some(write) = of_messaging(&request) else { return host.write(request, caller).await };
-        // Until an upgrade is finished, all queues are empty, and entries must mean the same to the previous release.
-        let is_upgraded = host.schema() >= SCHEMA_STRICTER;
         match (&*write.service, &*write.operation) {
             ("sqs", "ReceiveMessage") => {
                 Box::pin(self.receive(host, &request, &fields(&write.request)?, caller, hangup)).await
             }
-            ("sqs", "CreateQueue") | ("sns", "Subscribe") if is_upgraded => {
+            ("sqs", "CreateQueue") | ("sns", "Subscribe") => {
                 let mut given = fields(&write.request)?;
                 given.insert(ORIGIN.to_owned(), Value::from(origin(address, host.aws_url())));
                 host.write(Request::by_name(&ALL, &write.service, &write.operation, &given.into())?, caller).await

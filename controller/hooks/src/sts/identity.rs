@@ -3,7 +3,7 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use drydock_kit::Origin::{Aws, Gap};
-use drydock_kit::{SCHEMA_KEPT_DATA, Scope, State, Violations};
+use drydock_kit::{Scope, State, Violations};
 use drydock_model::arn::partition;
 use drydock_model::error::{AwsError, ExceptionName};
 use drydock_proto::sts::{
@@ -104,7 +104,7 @@ pub(crate) fn read(state: &State, caller: &Caller, request: &Request, now: u64) 
         Request::AssumeRole(request) => Response::AssumeRole(Box::new(assume_role(state, caller, request, now)?)),
         Request::GetSessionToken(request) => {
             let seconds = check_token_request(caller, "GetSessionToken", request.duration_seconds)?;
-            let credentials = Some(credentials(state, &caller.principal, now, seconds));
+            let credentials = Some(credentials(&caller.principal, now, seconds));
             Response::GetSessionToken(Box::new(GetSessionTokenResponse { credentials, ..Default::default() }))
         }
         Request::GetFederationToken(request) => {
@@ -151,7 +151,7 @@ fn assume_role(
         claim.push_str(HELD_SUFFIX);
     }
     Ok(AssumeRoleResponse {
-        credentials: Some(credentials(state, &claim, now, seconds)),
+        credentials: Some(credentials(&claim, now, seconds)),
         source_identity: request.source_identity.clone(),
         assumed_role_user: Some(AssumedRoleUser { assumed_role_id: session_id(state, &arn), arn: Some(arn.clone()) }),
         ..AssumeRoleResponse::default()
@@ -169,7 +169,7 @@ fn federate(
     let scope = &caller.scope;
     let arn = format!("arn:{}:sts::{}:federated-user/{}", partition(&scope.region), scope.account, request.name());
     Ok(GetFederationTokenResponse {
-        credentials: Some(credentials(state, &arn, now, seconds)),
+        credentials: Some(credentials(&arn, now, seconds)),
         federated_user: Some(FederatedUser { federated_user_id: session_id(state, &arn), arn: Some(arn) }),
         // The token carries no policy.
         packed_policy_size: Some(0),
@@ -207,10 +207,8 @@ fn check_usable(caller: &Caller) -> Result<(), AwsError> {
     Ok(())
 }
 
-fn credentials(state: &State, session: &str, now: u64, seconds: i32) -> Credentials {
-    let plain = format!("{SESSION_TOKEN_PREFIX}{session}");
-    // AWS's tokens are in base64, but controllers of earlier releases read only the plain form.
-    let token = if state.schema() < SCHEMA_KEPT_DATA { plain } else { STANDARD.encode(plain) };
+fn credentials(session: &str, now: u64, seconds: i32) -> Credentials {
+    let token = STANDARD.encode(format!("{SESSION_TOKEN_PREFIX}{session}"));
     let made_up = |kind: &str| id(kind, &format!("{kind} {session} {now}"));
     let end = i64::try_from(now / 1_000).unwrap_or_default() + i64::from(seconds);
     Credentials {

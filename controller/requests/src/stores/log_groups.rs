@@ -66,14 +66,6 @@ pub(crate) fn written(request: &Request, outcome: &Outcome) -> Result<Response, 
     })
 }
 
-/// The log groups without what the agents have of them, as long as a leader may be of the first release: it answers this itself, and
-/// takes no such request of others. `None` for other requests.
-pub fn described(state: &State, scope: &Scope, request: &Request) -> Option<Result<Response, AwsError>> {
-    let Request::DescribeLogGroups(request) = request else { return None };
-    let answer = Query::new(state, scope).describe_log_groups(request);
-    Some(answer.map(|answer| Response::DescribeLogGroups(Box::new(answer))))
-}
-
 /// The answer to a read.
 ///
 /// # Errors

@@ -1,10 +1,8 @@
 //! Tasks stay with the data of their EFS file systems.
 
 use drydock_model::capacity::Serves;
-use drydock_proto::control::SurveyRequest;
-use drydock_state::query::Survey;
 use drydock_state::{Command, InstanceKey, Key, Outcome};
-use drydock_world::{World, done, scope, text};
+use drydock_world::{World, done, text};
 use serde_json::json;
 
 use crate::agents::{self, hosts, service, settle};
@@ -143,9 +141,7 @@ fn split_data_is_named_for_as_long_as_its_file_system_exists() {
     let id = text(&done(&mut world, "efs:CreateFileSystem", json!({ "CreationToken": "t" })), "/FileSystemId");
     let [first, second] =
         ["a", "b"].map(|name| join(&mut world, name, &format!("drydock.efs-folder={name} drydock.efs/{id}={name}")));
-    let splits = |world: &World| {
-        Survey::new(&world.state, &scope()).survey(&SurveyRequest::default(), &|_| Vec::new()).split_file_systems
-    };
+    let splits = |world: &World| world.state.split_file_systems();
     assert_eq!(splits(&world)[0].places, [format!("a ({first})"), format!("b ({second})")]);
     assert_eq!(world.state.file_systems_only_on(first), [id.as_str()]);
     done(&mut world, "efs:DeleteFileSystem", json!({ "FileSystemId": id }));

@@ -141,9 +141,7 @@ fn each_recorded_resource_that_a_service_refers_to_is_named() {
     assert_eq!(stack.dependencies("worker"), expected);
 
     let listed = |all_recorded| -> Vec<String> {
-        let survey = Survey::new(&stack.world.state, &scope()).survey(&SurveyRequest { all_recorded }, &|_| Vec::new());
-        let services: Vec<_> = survey.services.iter().map(|one| &*one.location.as_ref().unwrap().service).collect();
-        assert_eq!(services, ["api", "worker", "front", "plain"], "those with a warning come first");
+        let survey = Survey::new(&stack.world.state, &scope()).survey(&SurveyRequest { all_recorded });
         survey.recorded_resources.into_iter().map(|resource| resource.name).collect()
     };
     assert_eq!(listed(false), ["orders/email", "shop"]);

@@ -294,7 +294,7 @@ struct Call {
 
 impl Call {
     fn make(services: &mut dyn Services, operation: String, request: Value) -> Self {
-        let sent = crate::respelled(Registry::of(services.query().state), &operation, &request);
+        let sent = crate::respelled(&operation, &request);
         let outcome = services.write(&operation, &sent).map_err(Failure::from);
         let query = services.query();
         let result = outcome.and_then(|outcome| calls::result_of(&query, Ok(&outcome)).decode(&query, &operation));

@@ -7,7 +7,7 @@ use drydock_kit::Origin::{self, Aws, Gap};
 use drydock_kit::resources::{entries, items, text};
 use drydock_kit::table::Members;
 use drydock_kit::table::rows::set;
-use drydock_kit::{AwsError, Query, Registry, SCHEMA_KEPT_DATA, Scope, refused};
+use drydock_kit::{AwsError, Query, Registry, Scope, refused};
 use drydock_kit::{Leader, Write};
 use drydock_model::arn::partition;
 use drydock_model::reasons::StackNotice;
@@ -167,30 +167,13 @@ pub(crate) fn body(request: &Value) -> Result<&str, AwsError> {
     Ok(body)
 }
 
-/// Members of release 0.3.0 would drop the fields of a plan that these options need.
-fn check_upgrade(query: &Query<'_>, request: &Value) -> Result<(), AwsError> {
-    let is_new = request[SKIP_UNSUPPORTED] == true
-        || request["DeploymentMode"].is_string()
-        || request["ChangeSetType"] == "IMPORT";
-    if is_new && query.state.schema() < SCHEMA_KEPT_DATA {
-        return Err(invalid(
-            Origin::Machine,
-            "Placeholders, imports and drift-aware change sets need a finished upgrade. Run `drydock controller finish-upgrade`.",
-        ));
-    }
-    Ok(())
-}
-
 /// No resource changes when such a property is added or removed, but the stack's findings do.
 fn unknown_properties(plan: &StackPlan) -> Vec<UnknownProperty> {
     plan.resources.iter().flat_map(PlannedResource::unknown_properties).collect()
 }
 
-/// Checks the mappings, and runs SAM. Members of release 0.3.0 would drop its results from the plan.
+/// Checks the mappings, and runs SAM.
 fn expand(template: &mut Template<'_>, inputs: &Inputs<'_>) -> Result<(), AwsError> {
-    if template.uses_sam() && inputs.query.state.schema() < SCHEMA_KEPT_DATA {
-        return Err(invalid(Origin::Machine, "SAM needs a finished upgrade. Run `drydock controller finish-upgrade`."));
-    }
     if let Some(problem) = template.misshapen_mapping() {
         return Err(template.refusal(&problem));
     }
@@ -240,12 +223,11 @@ impl Proposer<'_> {
             return Ok(StackProposal::default());
         }
         api::check_start(state.schema(), operation, request, known.as_ref())?;
-        check_upgrade(&self.query, request)?;
         let stack = known.unwrap_or_else(|| self.new_stack(name));
         let earlier = stack.current_plan(state, scope);
         let mut plan =
             self.plan(&stack, &earlier, request, operation != "CreateChangeSet" && request["ParentId"].is_null())?;
-        if operation == "CreateChangeSet" && state.schema() >= SCHEMA_KEPT_DATA {
+        if operation == "CreateChangeSet" {
             adoption::choose(self, &stack, &mut plan, request)?;
         }
         let mut proposal = StackProposal { pass: stack.pass, ..StackProposal::default() };

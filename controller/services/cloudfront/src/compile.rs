@@ -49,6 +49,7 @@ pub fn distribution(finder: &Finder<'_>, scope: &Scope, frontend: &Frontend) -> 
         error_pages: config.custom_error_responses.items.iter().filter_map(error_page).collect(),
         invalidations: frontend.invalidations.clone(),
         skips_unsupported: false,
+        admits_unsigned_requests: false,
     })
 }
 

@@ -96,13 +96,12 @@ pub(crate) fn invalidate(apply: &mut Apply<'_>, changed: &Changed, _: &mut Membe
 
 fn list(state: &State, scope: &Scope) -> Vec<Automation> {
     let records = Records::new(&TABLE, state, scope);
-    let obstacle = "it can't be activated until `drydock controller finish-upgrade`";
     let automation = |row: &Members| Automation {
         key: text(row, "Id").to_owned(),
         name: text(row, "Id").to_owned(),
         summary: format!("serves {}", text(row, "DomainName")),
         is_active: of_row(state, scope, row).is_some(),
-        problem: (state.next_schema(0) < SCHEMA_FAIR_STORES).then(|| obstacle.to_owned()),
+        problem: None,
     };
     records.all(records.kind(DISTRIBUTION)).iter().map(|record| automation(&record.members)).collect()
 }

@@ -1,6 +1,5 @@
 //! CloudFormation's types of pipelines and webhooks.
 
-use drydock_kit::SCHEMA_KEPT_DATA;
 use drydock_kit::resources::{Exceptions, ResourceType, Run, Step, camel, entries, items, text};
 use serde_json::{Value, json};
 
@@ -46,8 +45,7 @@ fn put_pipeline(run: &Run<'_>) -> Step {
     }
     let verb = if run.is_new() { "Create" } else { "Update" };
     let mut request = json!({ "pipeline": pipeline });
-    let can_run = run.query.state.schema() >= SCHEMA_KEPT_DATA;
-    if can_run && run.is_new() && run.has(DISABLED) {
+    if run.is_new() && run.has(DISABLED) {
         let transitions = items(run.get(DISABLED)).iter();
         request[DISABLED_TRANSITIONS] =
             transitions.map(|transition| (text(&transition["StageName"]), text(&transition["Reason"]))).collect();
@@ -56,9 +54,7 @@ fn put_pipeline(run: &Run<'_>) -> Step {
     run.created(run.name, "");
     run.set("Version", text(&stored["pipeline"]["version"]));
     run.set("Arn", run.arn("codepipeline", run.name));
-    if can_run {
-        follow_settings(run)?;
-    }
+    follow_settings(run)?;
     let tag = ["codepipeline:TagResource", "tags"];
     let untag = ["codepipeline:UntagResource", "tagKeys"];
     run.retag(&json!({ "resourceArn": run.attribute("Arn") }), tag, untag, Some(["key", "value"]))

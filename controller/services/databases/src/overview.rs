@@ -4,7 +4,7 @@ use drydock_kit::managed::Workload;
 use drydock_kit::table::rows::set;
 use drydock_kit::table::template::{number, text, texts};
 use drydock_kit::table::{Answered, Described, Members, Records};
-use drydock_kit::{Integration, Millis, Query, SCHEMA_KEPT_DATA, State};
+use drydock_kit::{Integration, Millis, Query, State};
 use drydock_state::query::catalog::{Entry, Reference};
 use drydock_state::query::component::{Category, Component, Condition};
 use serde_json::json;
@@ -137,12 +137,8 @@ fn unreplicated_snapshots(query: &Query<'_>) -> Vec<Members> {
 fn replication_obstacle(state: &State, workload: &Workload) -> Option<&'static str> {
     if !workload.has_local_data() || workload.can_archive(state) {
         None
-    } else if state.schema() < SCHEMA_KEPT_DATA {
-        Some(
-            "Until `drydock controller finish-upgrade`, snapshots stay on their machine and there are no daily snapshots.",
-        )
     } else {
-        Some("Snapshots stay on this machine, because its agent has an earlier release or uses a remote Docker engine.")
+        Some("Snapshots stay on this machine, because its agent uses a remote Docker engine.")
     }
 }
 

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use drydock_kit::Origin::{self, Gap};
 use drydock_kit::managed::{self, Workload};
 use drydock_kit::table::{Members, template::text};
-use drydock_kit::{Apply, AwsError, Leader, Query, SCHEMA_STRICTER, Scope, State, Write};
+use drydock_kit::{Apply, AwsError, Leader, Query, Scope, State, Write};
 use drydock_model::arn::partition;
 use drydock_model::managed::{Engines, SECRETS};
 use drydock_proto::secretsmanager::{CreateSecretRequest, PutSecretValueRequest};
@@ -117,11 +117,10 @@ pub(crate) fn on_leader(leader: &Leader<'_>, write: &mut Write<'_>) -> Result<()
 }
 
 impl Order {
-    /// `None` if the write needs no provision. During an upgrade, new resources are only recorded.
+    /// `None` if the write needs no provision.
     fn of(leader: &Leader<'_>, package: &str, operation: &str, fields: &Members) -> Result<Option<Self>, AwsError> {
         let Query { state, scope, .. } = leader.query;
         let order = match package {
-            _ if state.next_schema(0) < SCHEMA_STRICTER => return Ok(None),
             "rds" => rds::credentials::order,
             "elasticache" => elasticache::nodes::order,
             "opensearch" => opensearch::lifecycle::order,

@@ -1,11 +1,11 @@
 //! CloudFormation's `AWS::RDS::*` and `AWS::ElastiCache::*`.
 
+use drydock_kit::Millis;
 use drydock_kit::Origin::Aws;
 use drydock_kit::Origin::Gap;
 use drydock_kit::resources::{Exceptions, Purpose, ResourceType, Run, Step, Stop, items, text};
 use drydock_kit::table::rows::set;
 use drydock_kit::table::template::number;
-use drydock_kit::{Millis, SCHEMA_KEPT_DATA};
 use serde_json::{Value, json};
 
 use crate::engines::Engine;
@@ -267,10 +267,6 @@ impl Names {
     }
 
     fn update_roles(&self, run: &Run<'_>) -> Step {
-        // Earlier releases ignore the roles, and such a template must keep working during an upgrade.
-        if run.query.state.schema() < SCHEMA_KEPT_DATA {
-            return Ok(());
-        }
         let request =
             |role: &Value| json!({ self.id: run.id(), "RoleArn": role["RoleArn"], "FeatureName": role["FeatureName"] });
         for role in run.removed("AssociatedRoles") {

@@ -30,15 +30,14 @@ fn clients(actions: &[Action]) -> impl Iterator<Item = &Client> {
     actions.iter().filter_map(|action| action.authenticate_oidc_config.as_ref())
 }
 
-/// Replaces each secret with its sealed form. Until an upgrade is finished, the secret is dropped.
+/// Replaces each secret with its sealed form.
 pub(crate) fn seal(leader: &Leader<'_>, actions: &mut [Action]) -> Result<(), AwsError> {
-    let can_keep = leader.state.next_schema(0) >= SCHEMA_FAIR_STORES;
     for client in actions.iter_mut().filter_map(|action| action.authenticate_oidc_config.as_mut()) {
         let secret = client.client_secret.take().filter(|secret| !secret.is_empty());
         if secret.is_none() && !client.use_existing_client_secret() {
             return Err(lacks("authenticate-oidc", "ClientSecret"));
         }
-        if let Some(secret) = secret.filter(|_| can_keep) {
+        if let Some(secret) = secret {
             let sealed = leader.keyring.seal(&place(client), 0, secret.as_bytes())?;
             client.client_secret = Some(STANDARD.encode(sealed.as_bytes()));
         }

@@ -1,6 +1,5 @@
 //! CloudFormation's types for users, groups and access keys.
 
-use drydock_kit::SCHEMA_KEPT_DATA;
 use drydock_kit::resources::{ResourceType, Run, Step, Stop, items};
 use serde_json::{Value, json};
 
@@ -31,10 +30,6 @@ fn put(run: &Run<'_>, kind: &str) -> Step {
 
 fn put_user(run: &Run<'_>) -> Step {
     put(run, "User")?;
-    // Earlier releases ignore the groups, and such a template must keep working during an upgrade.
-    if run.query.state.schema() < SCHEMA_KEPT_DATA {
-        return Ok(());
-    }
     update_memberships(run, "Groups", |group| json!({ "GroupName": group, "UserName": run.name }))
 }
 

@@ -107,9 +107,7 @@ impl Advisory {
                 })
             }
         };
-        // A record must not end an upgrade.
-        let can_record = query.state.next_schema(0) >= SCHEMA_KEPT_DATA;
-        (is_news && can_record).then(|| Call { operation: RECORD.to_owned(), request: record.encode_to_vec() })
+        is_news.then(|| Call { operation: RECORD.to_owned(), request: record.encode_to_vec() })
     }
 }
 

@@ -66,6 +66,7 @@ pub struct Setting {
     pub path: &'static str,
     neutral_values: &'static [&'static str],
     consequence: &'static str,
+    is_lenient: bool,
 }
 
 impl Kind {
@@ -86,7 +87,13 @@ impl Setting {
     /// "the logs aren't encrypted". The setting is in use unless its value is absent, empty, false or zero.
     #[must_use]
     pub const fn at(path: &'static str, consequence: &'static str) -> Self {
-        Self { path, neutral_values: &[], consequence }
+        Self { path, neutral_values: &[], consequence, is_lenient: false }
+    }
+
+    /// The setting has its effect, but without a restriction or a delay that an application must expect on AWS.
+    #[must_use]
+    pub const fn lenient(path: &'static str, consequence: &'static str) -> Self {
+        Self { is_lenient: true, ..Self::at(path, consequence) }
     }
 
     /// The whole resource has no effect.
@@ -112,6 +119,7 @@ impl Setting {
     #[must_use]
     pub fn cause(&self) -> String {
         match self.path {
+            _ if self.is_lenient => format!("Drydock is more lenient than AWS: {}.", self.consequence),
             "" => format!("The resource is only recorded: {}.", self.consequence),
             path => format!("The setting {path} is stored only: {}.", self.consequence),
         }

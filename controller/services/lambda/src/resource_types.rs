@@ -1,9 +1,9 @@
 //! CloudFormation's `AWS::Lambda::*`.
 
 use drydock_kit::Origin::Aws;
+use drydock_kit::Query;
 use drydock_kit::resources::{Exceptions, ResourceType, Run, Step, Stop, entries, items, text};
 use drydock_kit::table::rows::set;
-use drydock_kit::{Query, SCHEMA_KEPT_DATA};
 use serde_json::{Value, json};
 
 use crate::names::Name;
@@ -60,11 +60,6 @@ pub(crate) const TYPES: &[ResourceType] = &EXCEPTIONS.with_types([
     .recorded(),
 ]);
 
-/// Until an upgrade is finished, stacks keep ignoring the properties that the earlier release lacks.
-fn is_upgraded(run: &Run<'_>) -> bool {
-    run.query.state.schema() >= SCHEMA_KEPT_DATA
-}
-
 /// Deletes a function or a version, whose id is its name or its ARN.
 fn delete_function(run: &Run<'_>) -> Step {
     run.remove("lambda:DeleteFunction", json!({ "FunctionName": run.id() }))
@@ -100,7 +95,7 @@ fn function_defaults(run: &Run<'_>) -> Value {
 }
 
 fn put_function(run: &Run<'_>) -> Step {
-    let properties = if is_upgraded(run) { format!("{CONFIGURATION} Layers") } else { CONFIGURATION.to_owned() };
+    let properties = format!("{CONFIGURATION} Layers");
     let fields = format!("{properties} KmsKeyArn>KMSKeyArn");
     let arn = run.arn("lambda", &format!("function:{}", run.name));
     if run.is_new() {
@@ -130,10 +125,8 @@ fn put_function(run: &Run<'_>) -> Step {
         };
         run.call(operation, run.request("ReservedConcurrentExecutions", json!({ "FunctionName": run.name })))?;
     }
-    if is_upgraded(run) {
-        put_safeguards(run)?;
-        note_foreign_layers(run);
-    }
+    put_safeguards(run)?;
+    note_foreign_layers(run);
     let version = Name::unqualified(run.query.scope, run.name)?.version(run.query.state);
     if version.as_ref().is_ok_and(|version| version.transition_at(run.query.now).is_some()) {
         return Err(Stop::Wait(String::new()));
@@ -162,7 +155,7 @@ fn put_safeguards(run: &Run<'_>) -> Step {
 
 /// `request` names a function or a version.
 fn put_runtime_management(run: &Run<'_>, property: &str, mut request: Value) -> Step {
-    if is_upgraded(run) && run.changed(property) {
+    if run.changed(property) {
         for (field, value) in entries(&run.or(property, json!({ "UpdateRuntimeOn": "Auto" }))) {
             request[field] = value.clone();
         }
@@ -173,7 +166,7 @@ fn put_runtime_management(run: &Run<'_>, property: &str, mut request: Value) -> 
 
 /// `request` names a version or an alias.
 fn put_provisioned_concurrency(run: &Run<'_>, mut request: Value) -> Step {
-    if !is_upgraded(run) || !run.changed("ProvisionedConcurrencyConfig") {
+    if !run.changed("ProvisionedConcurrencyConfig") {
         return Ok(());
     }
     // Templates switch the feature off with a count of zero.

@@ -1,6 +1,5 @@
 //! CloudFormation's types for the services that are only recorded.
 
-use drydock_kit::SCHEMA_KEPT_DATA;
 use drydock_kit::resources::{Exceptions, ResourceType, Run, Step, items, text};
 use drydock_kit::table::rows::set;
 use serde_json::{Value, json};
@@ -98,7 +97,7 @@ fn put_file_system(run: &Run<'_>) -> Step {
         }
     }
     let _ = run.get("BypassPolicyLockoutSafetyCheck");
-    if run.query.state.schema() >= SCHEMA_KEPT_DATA && run.changed("FileSystemProtection") {
+    if run.changed("FileSystemProtection") {
         let protection =
             run.get("FileSystemProtection")["ReplicationOverwriteProtection"].as_str().unwrap_or("ENABLED");
         run.call(
@@ -106,8 +105,7 @@ fn put_file_system(run: &Run<'_>) -> Step {
             json!({ "FileSystemId": run.id(), "ReplicationOverwriteProtection": protection }),
         )?;
     }
-    // Earlier releases ignore the policy, so a template that has one must not end an upgrade.
-    if run.query.state.schema() >= SCHEMA_KEPT_DATA && run.changed("FileSystemPolicy") {
+    if run.changed("FileSystemPolicy") {
         let verb = if run.has("FileSystemPolicy") { "Put" } else { "Delete" };
         run.call(&format!("efs:{verb}FileSystemPolicy"), run.request("FileSystemPolicy>Policy$", own))?;
     }

@@ -38,7 +38,7 @@ pub use calls::{StopExecution, waiting_task};
 use drydock_kit::taggable::Taggable;
 use drydock_kit::{
     Apply, AwsError, ClockShift, DocumentKind, Integration, Outcome, Query, SCHEMA_KEPT_DATA, SCHEMA_STRICTER, Service,
-    ServiceProblem, State, Timer, apply_message, hex,
+    ServiceProblem, Timer, apply_message, hex,
 };
 use drydock_state::event::Event;
 use drydock_state::query::component::{Category, Component, Flow};
@@ -166,11 +166,6 @@ impl Failure {
             Origin::Reported | Origin::Heartbeat => self,
         }
     }
-}
-
-/// Whether no controller of release 0.3.0 can get the leader's entries any more.
-fn is_upgraded(state: &State) -> bool {
-    state.next_schema(0) >= SCHEMA_KEPT_DATA
 }
 
 /// 32 hexadecimal digits that don't give the text away.

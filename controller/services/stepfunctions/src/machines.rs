@@ -1,15 +1,15 @@
 //! The operations that store, check and describe state machines, and those that describe activities.
 
-use drydock_kit::Origin::{self, Aws, Gap};
+use drydock_kit::Origin::{Aws, Gap};
 use drydock_kit::table::rows::{set, some, text};
 use drydock_kit::table::{self, Answered, Members, Operation, Records};
-use drydock_kit::{Apply, AwsError, Leader, Query, SCHEMA_KEPT_DATA, refused};
+use drydock_kit::{Apply, AwsError, Leader, Query, refused};
 use serde_json::{Value, json};
 
 use crate::definition::variable_references;
 use crate::table::{ACTIVITY, CHANGE_MACHINE, DEFINITION_OBJECT, INVALID, MACHINE, STORE_MACHINE, TABLE};
 use crate::validation::{self, Problem};
-use crate::{aliases, is_upgraded, last_part, requests, versions};
+use crate::{aliases, last_part, requests, versions};
 
 /// The fields whose change makes a new revision.
 pub(crate) const SETTINGS: [&str; 5] =
@@ -101,20 +101,7 @@ pub(crate) fn screen(query: &Query<'_>, request: &Members) -> Result<(), AwsErro
     if !publishes(request) && !text(request, "versionDescription").is_empty() {
         return Err(refused(Aws, INVALID, "Version description can only be set when publish is true"));
     }
-    if publishes(request) && !is_upgraded(query.state) {
-        return Err(refused(
-            Origin::Machine,
-            INVALID,
-            "Versions of state machines are available once the upgrade is finished.",
-        ));
-    }
     let Some(definition) = request.get("definition").and_then(Value::as_str) else { return Ok(()) };
-    // A leader of release 0.3.0 would start such a machine.
-    if query.state.schema() < SCHEMA_KEPT_DATA
-        && let Some(why) = validation::missing_feature(query.state, definition)
-    {
-        return Err(refused(Gap, "InvalidDefinition", format!("Invalid State Machine Definition: '{why}'")));
-    }
     Ok(validation::check(query.state, definition)?)
 }
 

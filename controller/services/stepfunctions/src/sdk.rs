@@ -13,7 +13,7 @@ use serde_json::Value;
 
 use crate::proto::state::WorkflowCall;
 use crate::resource::{Action, Resource, unsupported};
-use crate::{DATA_LIMIT, VALUE_BYTES_MAX, is_upgraded};
+use crate::{DATA_LIMIT, VALUE_BYTES_MAX};
 
 /// The log's name for the write that does nothing but carry a relayed response.
 pub(crate) const RESPONSE: &str = "/drydock.stepfunctions/Response";
@@ -142,10 +142,8 @@ pub(crate) fn missing_feature(state: &State, resource: &Resource<'_>) -> Option<
     if !is_new {
         return None;
     }
-    if !Target::of(resource).is_some_and(|target| target.exists(Registry::of(state))) {
-        return Some(unsupported(resource.arn));
-    }
-    (!is_upgraded(state)).then(|| format!("The resource '{}' is available once the upgrade is finished.", resource.arn))
+    let exists = Target::of(resource).is_some_and(|target| target.exists(Registry::of(state)));
+    (!exists).then(|| unsupported(resource.arn))
 }
 
 /// The call for the parameters of a plain action.

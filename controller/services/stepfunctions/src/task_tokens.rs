@@ -2,15 +2,15 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use drydock_kit::{SCHEMA_FAIR_STORES, State};
+use drydock_kit::SCHEMA_FAIR_STORES;
 
 use crate::digest;
 use crate::proto::state::WorkflowExecution;
 
-/// As on AWS, a token is Base64. Controllers of earlier releases read only the plain text.
-pub(crate) fn new(state: &State, execution: &WorkflowExecution, number: u64) -> String {
+/// As on AWS, a token is Base64.
+pub(crate) fn new(execution: &WorkflowExecution, number: u64) -> String {
     let text = format!("{}.{number}.{}", execution.id, digest(&format!("{} {number}", execution.secret)));
-    if state.schema() >= SCHEMA_FAIR_STORES { STANDARD.encode(text) } else { text }
+    STANDARD.encode(text)
 }
 
 /// The name of the call's document, for a token in either form. The plain text has dots, so it is never valid Base64.

@@ -16,7 +16,7 @@ mod resource_types;
 pub(crate) mod restrictions;
 pub(crate) mod room;
 mod settings;
-mod statement;
+pub mod statement;
 pub mod store;
 mod tables;
 mod upkeep;

@@ -25,6 +25,8 @@ pub(crate) const KINDS: &[Kind] = &[
         name: "TableName",
         settings: &[
             Setting::at("SSEDescription", "the items aren't encrypted with that key"),
+            Setting::at("ProvisionedThroughput.ReadCapacityUnits", "no request is throttled"),
+            Setting::lenient("GlobalSecondaryIndexes.IndexName", "a read of a global index is never out of date"),
             Setting::at("PointInTimeRecoveryStatus", "no backup is taken").unless(&["DISABLED"]),
         ],
     },

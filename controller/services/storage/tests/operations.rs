@@ -262,7 +262,7 @@ fn what_aws_refuses_is_refused_except_in_entries_of_schema_5() {
         ),
         ("ecr:PutLifecyclePolicy", policy(json!({ "type": "expire", "when": 1 })), "rules[0].action.when is not"),
         ("s3:CopyObject", object(json!({ "Source": { "Bucket": "shop", "Key": "a" } })), "copy an object to itself"),
-        ("s3:PutObject", object(json!({ "Tagging": "a=1&a=2" })), "InvalidTag: Cannot provide multiple"),
+        ("s3:PutObject", object(json!({ "Tagging": "a=1&a=2" })), "without tag name duplicates"),
         ("s3:PutObjectTagging", tagged(json!([tag(&"k".repeat(129), "")])), "InvalidTag: The TagKey"),
         ("s3:PutObjectTagging", tagged(json!([tag("k", &"v".repeat(257))])), "InvalidTag: The TagValue"),
         ("s3:PutBucketTagging", tagged(json!(many)), "InvalidTag: Bucket tag count"),

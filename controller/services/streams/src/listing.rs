@@ -112,8 +112,8 @@ impl Selection {
         Some(Self { stream, after: after.to_owned(), from: from.parse().ok()?, until: until.parse().ok()? })
     }
 
-    fn token_after(&self, records: &Records<'_>, shard: &Shard) -> String {
-        tokens::encode(records.state, format!("{}/{}/{}/{}", self.stream.name, shard.id(), self.from, self.until))
+    fn token_after(&self, shard: &Shard) -> String {
+        tokens::encode(&format!("{}/{}/{}/{}", self.stream.name, shard.id(), self.from, self.until))
     }
 
     fn contains(&self, shard: &Shard) -> bool {
@@ -133,7 +133,7 @@ pub(crate) fn list_shards(records: &Records<'_>, request: &Members) -> Answered 
     };
     let mut shards = shards::list(records.state, records.scope, &selection.stream.arn);
     shards.retain(|shard| selection.contains(shard));
-    let token = (shards.len() > size).then(|| selection.token_after(records, &shards[size - 1]));
+    let token = (shards.len() > size).then(|| selection.token_after(&shards[size - 1]));
     let shown: Vec<Value> = shards.iter().take(size).map(shown_shard).collect();
     Ok(set(json!({ "Shards": shown, "NextToken": token })))
 }

@@ -72,7 +72,7 @@ fn digest(bytes: &[u8]) -> u128 {
 
 /// SDKs retry this exception after a pause, which is what a full store needs.
 fn check_room(apply: &Apply<'_>, stream: &KinesisStream, bytes: usize) -> Result<(), AwsError> {
-    let room = shards::check_room(apply, &stream.arn, bytes as u64);
+    let room = shards::check_room_for_producer(apply, &stream.arn, bytes as u64);
     room.map_err(|message| refused(Origin::Gap, "ProvisionedThroughputExceededException", message))
 }
 

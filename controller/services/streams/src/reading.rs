@@ -6,7 +6,7 @@ use drydock_kit::Origin::Aws;
 use drydock_kit::shards::{self, Shard};
 use drydock_kit::table::rows::set;
 use drydock_kit::table::{Answered, Members, Records, typed};
-use drydock_kit::{AwsError, Millis, State, refused, time_text};
+use drydock_kit::{AwsError, Millis, refused, time_text};
 use serde::Deserialize;
 use serde_json::{Number, Value, json};
 
@@ -30,8 +30,8 @@ struct Cursor {
 }
 
 impl Cursor {
-    fn token(&self, state: &State) -> String {
-        tokens::encode(state, format!("{}/{}/{}/{}", self.stream, self.shard, self.position, self.issued_at))
+    fn token(&self) -> String {
+        tokens::encode(&format!("{}/{}/{}/{}", self.stream, self.shard, self.position, self.issued_at))
     }
 
     fn parse(token: &str) -> Option<Self> {
@@ -102,7 +102,7 @@ pub(crate) fn get_iterator(records: &Records<'_>, request: &Members) -> Answered
     let position = typed::<Start>(request)?.position(records, &stream, &shard)?;
     stop_dry_run(request)?;
     let cursor = Cursor { stream: stream.name, shard: shard.number, position, issued_at: records.now };
-    Ok(set(json!({ "ShardIterator": cursor.token(records.state) })))
+    Ok(set(json!({ "ShardIterator": cursor.token() })))
 }
 
 /// Returns the fields that both ways of reading share, and the next position. A closed shard has no position after its last record.
@@ -188,8 +188,7 @@ pub(crate) fn get_records(records: &Records<'_>, request: &Members) -> Answered 
     let (mut response, next) = read(records, &stream, &shard, cursor.position, limit)?;
     // As on AWS, each response has a different iterator.
     let issued_at = records.now.max(cursor.issued_at.saturating_add(1));
-    response["NextShardIterator"] =
-        next.map(|position| Cursor { position, issued_at, ..cursor }.token(records.state)).into();
+    response["NextShardIterator"] = next.map(|position| Cursor { position, issued_at, ..cursor }.token()).into();
     Ok(set(response))
 }
 

@@ -12,6 +12,7 @@ pub(crate) const KINDS: &[Kind] = &[Kind {
     settings: &[
         Setting::at("KeyId", "the records aren't encrypted with that key"),
         Setting::at("EnhancedMonitoring", "shards have no metrics"),
+        Setting::lenient("OpenShardCount", "shards have no limit on their throughput"),
         Setting::at("WarmThroughput", "no throughput is reserved or limited"),
     ],
 }];

@@ -3,14 +3,13 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use drydock_kit::{SCHEMA_FAIR_STORES, State};
 
 /// The start of AWS's tokens, which is three whole bytes in Base64.
 const START: &str = "AAAA";
 
-/// As on AWS, a token is Base64. Controllers of earlier releases read only the plain text.
-pub(crate) fn encode(state: &State, text: String) -> String {
-    if state.schema() >= SCHEMA_FAIR_STORES { format!("{START}{}", STANDARD.encode(text)) } else { text }
+/// As on AWS, a token is Base64.
+pub(crate) fn encode(text: &str) -> String {
+    format!("{START}{}", STANDARD.encode(text))
 }
 
 /// The text of a token in either form. AWS ignores the quotes that a script has copied from JSON.

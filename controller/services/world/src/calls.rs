@@ -147,7 +147,7 @@ impl World {
             },
             other => panic!("{other:?} is no call"),
         };
-        due.command(&self.state, command.map_err(Into::into)).expect("the schema carries refusals")
+        due.command(command.map_err(Into::into))
     }
 
     /// Makes all calls that timers have due at `self.now`, as the leader does. Returns their number.

@@ -11,11 +11,11 @@ use drydock_proto::agent::Evidence;
 use drydock_proto::control::{
     Coverage, ExplainServiceRequest, Finding, MissingRule, ServiceCoverage, ServiceProblem, Verdict,
 };
+use drydock_state::RevisionKey;
 use drydock_state::balancing::arns::dimension;
 use drydock_state::query::component::Component;
 use drydock_state::query::{Survey, Topology};
 use drydock_state::row::{ServiceRow, TaskRow};
-use drydock_state::{RevisionKey, ServiceKey};
 use drydock_words::findings::concerns;
 use drydock_words::mask::Mask;
 
@@ -39,7 +39,6 @@ pub(super) struct Observed {
 #[derive(Default)]
 struct Modelled {
     report: Report,
-    missing_rules: BTreeMap<ServiceKey, Vec<MissingRule>>,
     blocked_balancers: BTreeMap<RevisionKey, Vec<MissingRule>>,
     resources: usize,
     services: Vec<ServiceCoverage>,
@@ -201,12 +200,7 @@ impl Examination {
         self.regions.get(region).map_or(0, |modelled| modelled.resources)
     }
 
-    /// For the fields that clients of earlier releases read.
-    pub(crate) fn missing_rules(&self, service: ServiceKey) -> Vec<MissingRule> {
-        self.regions.values().filter_map(|modelled| modelled.missing_rules.get(&service)).flatten().cloned().collect()
-    }
-
-    /// The same for the tasks of a revision, which may have been rolled back.
+    /// The rules that are missing for load balancers to reach the tasks of a revision, which may have been rolled back.
     pub(crate) fn blocked_balancers(&self, revision: RevisionKey) -> Vec<MissingRule> {
         self.regions
             .values()
@@ -252,7 +246,6 @@ impl Modelled {
             Self {
                 services: drydock_check::coverage(account, report.findings()),
                 report,
-                missing_rules: services().map(|row| (row.key, network::missing_rules(account, row))).collect(),
                 blocked_balancers: samples
                     .into_iter()
                     .map(|(key, task)| (key, network::missing_rules_of_task(account, task)))

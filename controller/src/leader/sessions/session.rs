@@ -21,6 +21,7 @@ use super::registry::{Down, Registered};
 use crate::core::Core;
 use crate::leader::{Leader, fate_of};
 use crate::limits::SESSION_STALL_MAX;
+use crate::membership::migration;
 
 const OTHER_INSTANCE: &str = "its certificate belongs to another container instance";
 
@@ -108,6 +109,11 @@ impl OpenSession {
                 Err(end) => return end,
             };
             if let Input::Message(message) = &input {
+                if let Some(agent_message::Message::Hello(hello)) = &message.message
+                    && migration::is_too_old(&hello.agent_version)
+                {
+                    return End::Refused(format!("its agent {}", migration::advice()));
+                }
                 if self.is_foreign_hello(message) {
                     return End::Refused(OTHER_INSTANCE.to_owned());
                 }

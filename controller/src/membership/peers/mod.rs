@@ -30,7 +30,7 @@ pub(crate) struct Credentials {
     pub(crate) peer_address: String,
 }
 
-/// The highest schema of log entries that this build reads, told in each hello. The first release says 1.
+/// The highest schema of log entries that this build reads, told in each hello.
 const FEATURE_LEVEL: u32 = SCHEMA;
 
 /// Metadata key of a refusal for good: the sender must end.

@@ -11,7 +11,7 @@ use drydock_proto::raft::{
     ShareResponse, SnapshotChunk, forward_response, peer_message,
 };
 use drydock_state::Outcome;
-use drydock_state::command::SCHEMA_SEALED;
+use drydock_state::command::{SCHEMA_RELEASED, SCHEMA_SEALED};
 use tokio::sync::{mpsc, oneshot};
 use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::sync::CancellationToken;
@@ -23,6 +23,7 @@ use crate::access::connections::Remote;
 use crate::core::Core;
 use crate::limits::{PEER_HELLO_MAX, SNAPSHOT_PART_BYTES, SNAPSHOT_PARTS_AHEAD_MAX};
 use crate::membership::members::Directory;
+use crate::membership::migration;
 use crate::requests::forward::Forwarded;
 
 /// The service behind the peers' port.
@@ -49,6 +50,9 @@ impl PeerService {
         }
         if hello.to != us.id {
             return refuse(format!("controller {} listens here, not {}", us.id, hello.to));
+        }
+        if hello.feature_level < SCHEMA_RELEASED {
+            return refuse(format!("controller {} {}", hello.from, migration::advice()));
         }
         let Some(marker) = from_hex(&hello.storage_marker) else {
             return refuse(format!("controller {} reports no storage marker", hello.from));

@@ -17,7 +17,6 @@ use drydock_proto::control::{
     ListTokensResponse, ListUsersRequest, ListUsersResponse, LookupEventsRequest, LookupEventsResponse,
     RevokeMemberRequest, UpdateTrustRequest, User,
 };
-use drydock_state::command::SCHEMA_STRICTER;
 use drydock_tls::{Name, Role, Token, digest, random_word, root_digest};
 use futures_util::future::join_all;
 use sha2::{Digest as _, Sha256};
@@ -63,11 +62,6 @@ impl AccessApi {
         self.core
             .authorize(&mut caller, &Permission::on(&format!("drydock:{action}"), resource))
             .map_err(ApiError::from)?;
-        if self.core.next_schema() < SCHEMA_STRICTER {
-            return Err(Status::failed_precondition(
-                "upgrade all controllers, and run `drydock controller finish-upgrade` first",
-            ));
-        }
         self.core.change_access(&caller, change).await?;
         Ok(Response::new(AccessChanged {}))
     }
@@ -200,9 +194,6 @@ impl Access for AccessApi {
     async fn update_trust(&self, request: Request<UpdateTrustRequest>) -> Reply<AccessChanged> {
         let UpdateTrustRequest { mode, force, task_roles, certificate_lifetime_seconds, includes_earlier_automation } =
             request.get_ref().clone();
-        if includes_earlier_automation.is_some() && self.core.next_schema() < drydock_kit::SCHEMA_KEPT_DATA {
-            return Err(invalid("Run `drydock controller finish-upgrade` first.").into());
-        }
         let trust = match &*mode {
             "" => Trust::default(),
             "enabled" => self.core.new_authority()?,

@@ -259,11 +259,8 @@ impl Control for ControlApi {
     async fn survey(&self, request: Request<SurveyRequest>) -> Result<Response<SurveyResponse>, Status> {
         let (version, _) = self.moment(request.metadata()).await?;
         let (scope, index) = (self.core.scope.clone(), version.index);
-        let examination = self.core.findings(Reader::Poller).await?;
-        // It reads every service, which can take longer than other requests may wait for a worker.
-        let survey = move || {
-            Survey::new(&version.state, &scope).survey(request.get_ref(), &|service| examination.missing_rules(service))
-        };
+        // It reads every recorded resource, which can take longer than other requests may wait for a worker.
+        let survey = move || Survey::new(&version.state, &scope).survey(request.get_ref());
         let answer = tokio::task::spawn_blocking(survey).await.map_err(|error| Status::internal(error.to_string()))?;
         Ok(with_index(answer, index))
     }

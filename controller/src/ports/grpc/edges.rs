@@ -31,6 +31,7 @@ use tonic::{Request, Response, Status, Streaming};
 use crate::control::edges::EdgeSession;
 use crate::core::Core;
 use crate::limits::{EDGE_HELLO_MAX, EDGE_LEADERLESS_MAX, EDGE_TABLE_PAUSE, LEADER_WAIT_MAX, STATUS_PEER_MAX};
+use crate::membership::migration;
 use crate::membership::peers::hex;
 use crate::membership::peers::link::connect_to_api;
 
@@ -59,10 +60,13 @@ impl EdgeControl for EdgeApi {
         if self.core.leaderships.find(self.core.me, LEADER_WAIT_MAX).await.is_none() {
             return Err(Status::unavailable("this controller knows of no leader"));
         }
-        let takes_changes = hello.takes_changes;
+        if !hello.takes_changes {
+            return Err(Status::failed_precondition(format!("this edge {}", migration::advice())));
+        }
+        self.core.migrated().await?;
         let known = self.core.edges.greet(hello, self.core.name.clone());
         let (to, tables) = mpsc::channel(1);
-        tokio::spawn(hold(Arc::clone(&self.core), known, takes_changes, messages, to, self.stop.clone()));
+        tokio::spawn(hold(Arc::clone(&self.core), known, messages, to, self.stop.clone()));
         Ok(Response::new(ReceiverStream::new(tables).boxed()))
     }
 
@@ -112,12 +116,11 @@ impl EdgeControl for EdgeApi {
 async fn hold(
     core: Arc<Core>,
     known: EdgeSession,
-    takes_changes: bool,
     mut messages: Streaming<EdgeMessage>,
     to: mpsc::Sender<Result<Table, Status>>,
     stop: CancellationToken,
 ) {
-    let sending = send_tables(&core, takes_changes, &to);
+    let sending = send_tables(&core, &to);
     let hearing = async {
         while let Ok(Some(message)) = messages.message().await {
             match message.message {
@@ -158,13 +161,13 @@ async fn wake(core: &Arc<Core>, group: &str) {
     }
 }
 
-/// Sends the table, and then each change. An edge that takes no changes gets the whole table each time.
-async fn send_tables(core: &Core, takes_changes: bool, to: &mpsc::Sender<Result<Table, Status>>) {
+/// Sends the table, and then each change.
+async fn send_tables(core: &Core, to: &mpsc::Sender<Result<Table, Status>>) {
     let mut newest = core.view.subscribe();
     let mut tables = Tables::default();
     loop {
         newest.mark_unchanged();
-        if let Some(table) = tables.next(core, &core.view.now(), takes_changes)
+        if let Some(table) = tables.next(core, &core.view.now())
             && to.send(Ok(Table { cluster: hex(core.fingerprint), ..table })).await.is_err()
         {
             return;

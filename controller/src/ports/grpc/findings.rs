@@ -6,11 +6,11 @@ use drydock_access::dismissals::{self, DISMISS, DISMISSALS_MAX, RESTORE};
 use drydock_access::roles;
 use drydock_check::{Account, deployment, dismissal, live, network};
 use drydock_controller_hooks::host::caller::Rights;
-use drydock_controller_hooks::host::errors::{ApiError, UPGRADE_FIRST};
+use drydock_controller_hooks::host::errors::ApiError;
 use drydock_kit::Keyring;
 use drydock_kit::Origin::{self, Gap};
 use drydock_kit::authorization::Permission;
-use drydock_kit::{AwsError, ExceptionName, Query, SCHEMA_KEPT_DATA};
+use drydock_kit::{AwsError, ExceptionName, Query};
 use drydock_proto::control::findings_server::Findings;
 use drydock_proto::control::{
     CheckDeploymentRequest, CheckDeploymentResponse, CheckPathRequest, CheckPathResponse, CheckRequest, CheckResponse,
@@ -132,9 +132,6 @@ impl FindingsApi {
         // A dismissal holds in all clusters, so a user who is limited to some of them may not change it.
         core.authorize(&mut caller, &Permission::on(action, "*")).map_err(ApiError::from)?;
         caller.origin.resource = audited;
-        if core.next_schema() < SCHEMA_KEPT_DATA && !core.can_finish_upgrade() {
-            return Err(Status::failed_precondition(UPGRADE_FIRST));
-        }
         let findings = &core.findings(Reader::Person).await?.findings;
         let matched = findings.iter().filter(|finding| dismissal::matches(dismissal, finding)).count();
         let index = Box::pin(core.on_leader(&caller, write, dismissal)).await?;

@@ -3,14 +3,14 @@
 use std::sync::Arc;
 
 use drydock_access::facts::{self, ProjectFactsRow};
-use drydock_access::local_projects::{self, DELETE, PUT, SCALE};
+use drydock_access::local_projects::{self, DELETE, SCALE};
 use drydock_access::outside::{self, Policies};
 use drydock_access::sensitive;
 use drydock_controller_hooks::host::caller::Caller;
-use drydock_controller_hooks::host::errors::{ApiError, UPGRADE_FIRST};
+use drydock_controller_hooks::host::errors::ApiError;
 use drydock_kit::Origin::Gap;
 use drydock_kit::authorization::Permission;
-use drydock_kit::{AwsError, SCHEMA_FAIR_STORES, SCHEMA_KEPT_DATA, SCHEMA_SEALED};
+use drydock_kit::{AwsError, SCHEMA_SEALED};
 use drydock_proto::control::local_projects_server::LocalProjects;
 use drydock_proto::control::{
     DeleteLocalProjectRequest, DescribeOutsideRequest, DescribeOutsideResponse, ListLocalProjectsRequest,
@@ -55,12 +55,6 @@ impl LocalProjects for LocalProjectsApi {
                 .filter(|row| *row != stored);
         }
         let write = local_projects::write_for(project);
-        if (changed.is_some() || write != PUT)
-            && self.core.next_schema() < SCHEMA_FAIR_STORES
-            && !self.core.can_finish_upgrade()
-        {
-            return Err(Status::failed_precondition(UPGRADE_FIRST));
-        }
         let mut index = Box::pin(self.core.on_leader(&caller, write, project)).await?;
         if let Some(row) = &changed {
             index = Box::pin(self.core.on_leader(&caller, facts::write_for(row), row)).await?;
@@ -84,13 +78,10 @@ impl LocalProjects for LocalProjectsApi {
             let text = "a closed cluster has no local sign-in, so remove `users` from drydock.yaml";
             return Err(Status::failed_precondition(text));
         }
-        // Every run of `drydock dev` states its policy, and only a change may end an upgrade.
+        // Every run of `drydock dev` states its policy, and most runs change nothing.
         let version = self.core.read_strong().await?;
         if Policies::of(&version.state).get(project) == Some(policy) {
             return Ok(with_index(LocalProjectChanged {}, version.index));
-        }
-        if self.core.next_schema() < SCHEMA_FAIR_STORES && !self.core.can_finish_upgrade() {
-            return Err(Status::failed_precondition(UPGRADE_FIRST));
         }
         let index = Box::pin(self.core.on_leader(&caller, outside::PUT, request.get_ref())).await?;
         Ok(with_index(LocalProjectChanged {}, index))
@@ -98,9 +89,6 @@ impl LocalProjects for LocalProjectsApi {
 
     async fn scale_local_service(&self, request: Request<ScaleLocalServiceRequest>) -> Reply<LocalProjectChanged> {
         let caller = self.admit(&request, "drydock:ScaleLocalService", &request.get_ref().project)?;
-        if self.core.next_schema() < SCHEMA_FAIR_STORES && !self.core.can_finish_upgrade() {
-            return Err(Status::failed_precondition(UPGRADE_FIRST));
-        }
         let index = Box::pin(self.core.on_leader(&caller, SCALE, request.get_ref())).await?;
         Ok(with_index(LocalProjectChanged {}, index))
     }
@@ -139,9 +127,6 @@ impl LocalProjectsApi {
         // Overrides reach the tasks of all clusters, so a user who is limited to some of them may not change any.
         core.authorize(&mut caller, &Permission::on(action, "*")).map_err(ApiError::from)?;
         caller.origin.resource = format!("{project:.AUDIT_TEXT_CHARS_MAX$}");
-        if core.next_schema() < SCHEMA_KEPT_DATA && !core.can_finish_upgrade() {
-            return Err(Status::failed_precondition(UPGRADE_FIRST));
-        }
         Ok(caller)
     }
 }

@@ -65,7 +65,6 @@ pub use managed::ManagedTask;
 pub use parameter::{PARAMETER_VERSIONS_MAX, PARAMETERS_MAX};
 pub(crate) use secret::marked_for_deletion;
 pub use secret::{SECRET_VERSIONS_MAX, SECRETS_MAX};
-pub use service::CREATION_RACE_MS;
 pub use task_set::TASK_SETS_MAX;
 
 use self::balancing::Registrations;

@@ -42,7 +42,7 @@ const NEW_DAEMON_WITH_STRATEGY: &str = "Specifying a capacity provider strategy 
 
 /// In entries before [`SCHEMA_STRICTER`], a CreateService without a client token is refused if it repeats a creation that is less than
 /// this many milliseconds old.
-pub const CREATION_RACE_MS: Millis = 200;
+const CREATION_RACE_MS: Millis = 200;
 
 fn not_idempotent() -> AwsError {
     AwsError::invalid_parameter(Aws, "Creation of service was not idempotent.")

@@ -119,16 +119,6 @@ impl<'a> Query<'a> {
         Ok(response)
     }
 
-    /// The ARN of a ServiceDeployment as the first release has it: with the number of its deployment.
-    #[must_use]
-    pub fn with_number(&self, arn: &str) -> Option<String> {
-        let Some(Resource::ServiceDeployment(cluster, service, id)) = self.resource(arn) else { return None };
-        let (_, owner) = self.owner(&cluster, &service)?;
-        let row = self.state.deployments(owner.key).find(|row| row.is_called(&id))?;
-        let resource = Resource::ServiceDeployment(cluster, service, row.id.to_string());
-        Some(EcsArn { scope: self.scope.clone(), resource }.to_string())
-    }
-
     fn resource(&self, text: &str) -> Option<Resource> {
         let arn: EcsArn = text.parse().ok()?;
         (arn.scope == *self.scope).then_some(arn.resource)

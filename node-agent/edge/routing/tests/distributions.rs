@@ -150,6 +150,10 @@ fn an_unsupported_feature_is_refused_or_visibly_skipped() {
     row.behaviors[0].needs_signature = true;
     assert_eq!(visit(&row, "GET /", &[], |_| ()), Err(403));
     row.skips_unsupported = true;
+    assert_eq!(visit(&row, "GET /?a=Key-Pair-Id", &[], |_| ()), Err(403));
+    assert_eq!(visit(&row, "GET /?Expires=1&Key-Pair-Id=K", &[], |_| ()), Ok(()));
+    assert_eq!(visit(&row, "GET /", &["cookie: a=b; CloudFront-Key-Pair-Id=K"], |_| ()), Ok(()));
+    row.admits_unsigned_requests = true;
     assert!(finished(&row, &[], &[]).contains(&"x-drydock-skipped: the function f".to_owned()));
 }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use drydock_state::query::catalog::Reference;
-use drydock_state::query::component::{Category, Condition};
+use drydock_state::query::component::Category;
 use serde::Deserialize;
 use serde_json::json;
 
@@ -25,7 +25,6 @@ pub(crate) struct Server {
     pub(crate) traffic: Traffic,
     /// The id of the task that runs its engine here. Empty if there is none.
     pub(crate) task: String,
-    pub(crate) is_only_recorded: bool,
 }
 
 #[derive(Deserialize)]
@@ -144,7 +143,6 @@ pub(super) fn read(model: Model<'_, '_>) -> Result<Vec<Server>, Unreadable> {
             hosts: hosts.collect(),
             traffic: Traffic::tcp(port.into()),
             task: component.task,
-            is_only_recorded: component.condition == Condition::Warning,
         });
     }
     Ok(servers)

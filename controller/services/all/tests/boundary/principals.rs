@@ -23,7 +23,7 @@ fn refuse_all(world: &mut World) -> Vec<Actor> {
     let mut actors = Vec::new();
     while let Turn::Call(due) = Timers::default().next(&world.state, world.now, None) {
         let limited = due.actor.clone().filter(|actor| actor.limiting_role().is_some());
-        let refusal = due.command(&world.state, Err(drydock_access::denied("refused").into())).unwrap();
+        let refusal = due.command(Err(drydock_access::denied("refused").into()));
         world.apply(if limited.is_some() { refusal } else { world.command_for(&due) });
         actors.extend(limited);
     }

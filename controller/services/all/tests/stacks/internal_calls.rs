@@ -97,7 +97,7 @@ fn handlers_make_up_no_field_and_pass_on_only_the_listed_ones_in_vain() {
         ] {
             for (operation, request) in calls(&world, kind, purpose, before, properties) {
                 let (package, name) = operation.split_once(':').unwrap();
-                let request = drydock_cloudformation::respelled(&ALL, &operation, &request);
+                let request = drydock_cloudformation::respelled(&operation, &request);
                 let paths = audit::unknown_fields(&ALL, package, name, &request);
                 unknown.entry(operation).or_default().extend(paths.expect(kind.name));
             }

@@ -38,7 +38,7 @@ fn deploy(
         }
         let command = if matches!(&due.action, Next::Call { operation, .. } if *operation == denied) {
             let refusal = Refusal { exception: "AccessDeniedException".to_owned(), message: "Denied.".to_owned() };
-            due.command(&world.state, Err(refusal)).unwrap()
+            due.command(Err(refusal))
         } else {
             world.command_for(&due)
         };

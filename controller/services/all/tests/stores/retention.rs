@@ -1,11 +1,11 @@
 //! Records age only while the cluster runs, and none expires unread without a word.
 
-use drydock_kit::{SCHEMA_KEPT_DATA, shards};
+use drydock_kit::shards;
 use drydock_world::{World, done};
 use serde_json::json;
 
 use super::{DAY_MS, FIRST_SHARD, HOUR_MS, create_stream, keys, problem, problems, read, run_for, set_clock, split};
-use crate::callers::{add_function, arn};
+use crate::callers::arn;
 use crate::stream_triggers::{drain, mapped, put};
 
 /// For how long a stream without writes keeps a record: its retention, and the delay of its timer.
@@ -98,32 +98,6 @@ fn a_record_that_firehose_never_delivers_is_a_loss() {
     run_for(world, KEPT_MS);
     let loss = problem(world, "loss", "lost 1 record that expired undelivered");
     assert_eq!(loss.resource.unwrap().id, arn("firehose", "deliverystream/d"));
-}
-
-#[test]
-fn only_a_long_downtime_that_endangers_records_ends_an_upgrade() {
-    let world = &mut stream(crate::world().at_schema(SCHEMA_KEPT_DATA));
-    for (ran, down, is_lost) in
-        [(0, 23 * HOUR_MS, false), (0, 23 * HOUR_MS + 1, true), (DAY_MS, HOUR_MS - 1, false), (DAY_MS, HOUR_MS, true)]
-    {
-        let now = world.now + ran;
-        assert_eq!(shards::downtime_would_lose_records(&world.state, now, now + down), is_lost, "{ran} {down}");
-    }
-    let (world, _) = mapped("a", json!({ "MaximumRecordAgeInSeconds": 60 }));
-    assert!(shards::downtime_would_lose_records(&world.state, world.now, world.now + HOUR_MS));
-}
-
-#[test]
-fn during_an_upgrade_the_timer_waits_for_the_consumers() {
-    let world = &mut stream(crate::world().at_schema(SCHEMA_KEPT_DATA));
-    add_function(world);
-    let mapping = json!({ "FunctionName": "f", "EventSourceArn": arn("kinesis", "stream/s"), "StartingPosition": "TRIM_HORIZON" });
-    let mapping = done(world, "lambda:CreateEventSourceMapping", mapping);
-    set_clock(world, 103 * DAY_MS);
-    world.run_timers();
-    assert_eq!(drain(world, mapping["UUID"].as_str().unwrap()), ["a"]);
-    world.run_timers();
-    assert_eq!(keys(read(world)), "");
 }
 
 #[test]

@@ -6,9 +6,7 @@ use drydock_kit::proto::state::{OutboxUsage, ShardUsage};
 use drydock_kit::shares::{Budget, largest};
 use drydock_kit::{Apply, Call, Document, Outcome, SCHEMA_FAIR_STORES, SCHEMA_KEPT_DATA, Service, outbox, shards};
 use drydock_lambda::proto::state::LambdaBacklog;
-use drydock_state::services::Services as _;
 use drydock_state::{Answer, Command};
-use drydock_storage::dynamodb::commit::Commit;
 use drydock_storage::proto::state::{TableContents, TableUsage};
 use drydock_world::{World, ask, ask_as_controller, done, text};
 use serde_json::{Value, json};
@@ -128,6 +126,42 @@ fn a_stream_of_young_records_is_refused_at_the_bound_and_leaves_the_reserve_to_o
     problem(world, "loss", "stream/busy has lost 4 records early");
 }
 
+#[test]
+fn a_full_store_refuses_every_writer_of_a_large_stream_and_drops_nothing() {
+    let world = &mut world(drydock_state::command::SCHEMA);
+    let limit = shards::bytes_max(world.schema);
+    let put = |world: &mut World, stream: &str| {
+        ask(world, "kinesis:PutRecord", &json!({ "StreamName": stream, "PartitionKey": "k", "Data": "AAAA" })).map(drop)
+    };
+    let fill = |world: &mut World, stream: &str| {
+        let shard = shards::get(&world.state, &world.scope, stream, 0).unwrap();
+        set(world, &format!("{stream} {:010}", 0), shards::Shard { bytes: limit, ..shard });
+    };
+    create_stream(world, "quiet", 1);
+    create_stream(world, "busy", 1);
+    put(world, "busy").unwrap();
+    let commit = table(world, "orders", 0);
+    let switch = |world: &mut World, specification: Value| {
+        done(world, "dynamodb:UpdateTable", json!({ "TableName": "orders", "StreamSpecification": specification }))
+    };
+    let enabled = switch(world, json!({ "StreamEnabled": true, "StreamViewType": "NEW_IMAGE" }));
+    let busy = arn("kinesis", "stream/busy");
+    fill(world, &busy);
+    fill(world, &text(&enabled, "/TableDescription/LatestStreamArn"));
+    set(world, "", ShardUsage { bytes: limit, ..ShardUsage::default() });
+    world.now += 2 * HOUR_MS;
+
+    let of_table = ask_as_controller(world, "dynamodb:CommitItems", &commit).map(drop);
+    for refusal in [put(world, "busy").unwrap_err(), of_table.unwrap_err()] {
+        assert!(refusal.starts_with("ProvisionedThroughputExceededException: Drydock keeps at most"), "{refusal}");
+    }
+    put(world, "quiet").unwrap();
+    let shard = shards::get(&world.state, &world.scope, &busy, 0).unwrap();
+    assert_eq!((shard.oldest_position, problems(world, "loss")), (shard.first_position, Vec::new()));
+    switch(world, json!({ "StreamEnabled": false }));
+    ask_as_controller(world, "dynamodb:CommitItems", &commit).unwrap();
+}
+
 /// Creates a table that seems to hold this many bytes, and returns the commit of one more item.
 fn table(world: &mut World, name: &str, size: u64) -> Value {
     let request = json!({
@@ -145,19 +179,13 @@ fn a_full_table_is_named_and_leaves_room_for_the_others() {
     let world = &mut world(SCHEMA_KEPT_DATA);
     let large = table(world, "large", 190 * MIB);
     let small = table(world, "small", MIB);
-    let needed_schema = |world: &World, commit: &Value| {
-        let commit: Commit = serde_json::from_value(commit.clone()).unwrap();
-        drydock_services::ALL.since(commit.operation(&world.state, &world.scope))
-    };
     set(world, "", TableUsage { bytes: 192 * MIB - 1, tokens: 0 });
     assert_eq!(problems(world, "limit"), []);
     set(world, "", TableUsage { bytes: 192 * MIB, tokens: 0 });
     assert!(!problem(world, "limit", "The table large").is_fault);
-    assert_eq!(needed_schema(world, &small), SCHEMA_KEPT_DATA);
 
     set(world, "", TableUsage { bytes: 256 * MIB, tokens: 0 });
     ask_as_controller(world, "dynamodb:CommitItems", &small).unwrap_err();
-    assert_eq!(needed_schema(world, &large), SCHEMA_FAIR_STORES);
     world.schema = SCHEMA_FAIR_STORES;
     ask_as_controller(world, "dynamodb:CommitItems", &large).unwrap();
 

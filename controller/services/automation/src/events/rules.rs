@@ -4,7 +4,7 @@ use drydock_kit::Origin::{self, Aws, Gap};
 use drydock_kit::pattern::Pattern;
 use drydock_kit::table::rows::set;
 use drydock_kit::table::{Answered, Changed, Members, Record, Records, reads};
-use drydock_kit::{Apply, AwsError, Leader, Query, Restriction, SCHEMA_KEPT_DATA, Violations, refused};
+use drydock_kit::{Apply, AwsError, Leader, Query, Restriction, Violations, refused};
 use serde_json::{Value, json};
 
 use super::{BUS, DEFAULT_BUS, RULE, diagnosis, last, policies, targets};
@@ -90,8 +90,8 @@ pub(super) fn screen_targets(_: &Leader<'_>, given: &mut Members) -> Result<(), 
     violations.finish("ValidationException")
 }
 
-pub(super) fn screen_rule(leader: &Leader<'_>, given: &mut Members) -> Result<(), AwsError> {
-    if leader.state.schema() >= SCHEMA_KEPT_DATA && !given.text("EventPattern").is_empty() {
+pub(super) fn screen_rule(_: &Leader<'_>, given: &mut Members) -> Result<(), AwsError> {
+    if !given.text("EventPattern").is_empty() {
         explained_pattern(given.text("EventPattern"))?;
     }
     let text = given.text("ScheduleExpression");

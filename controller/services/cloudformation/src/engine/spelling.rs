@@ -1,9 +1,5 @@
 //! The fields that templates and APIs spell differently.
-//!
-//! Leaders of different releases recognize each other's calls by the requests that handlers build. A field is therefore renamed only
-//! when its call is sent, so a new row here never repeats a call.
 
-use drydock_kit::Registry;
 use serde_json::Value;
 
 /// A package, the path of a field in a handler's request, and the field's name in the API.
@@ -25,19 +21,11 @@ const NAMES: [(&str, &str, &str); 13] = [
 
 /// A handler's request for an operation such as `rds:CreateDBInstance`, as its service gets it.
 #[must_use]
-pub fn respelled(registry: &Registry, operation: &str, request: &Value) -> Value {
-    let (package, name) = operation.split_once(':').unwrap_or_default();
-    let fits = |request: &Value| {
-        registry.model(package).is_none_or(|model| model.held(name, request.to_string().as_bytes()).is_ok())
-    };
+pub fn respelled(operation: &str, request: &Value) -> Value {
+    let (package, _) = operation.split_once(':').unwrap_or_default();
     let mut request = request.clone();
     for (_, path, field) in NAMES.iter().filter(|(owner, ..)| *owner == package) {
-        let mut renamed = request.clone();
-        rename(&mut renamed, path, field);
-        // Earlier releases ignore these fields, so an invalid value must not fail a request that is otherwise valid.
-        if renamed != request && (fits(&renamed) || !fits(&request)) {
-            request = renamed;
-        }
+        rename(&mut request, path, field);
     }
     request
 }

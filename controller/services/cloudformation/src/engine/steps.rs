@@ -4,7 +4,7 @@ use std::cell::RefCell;
 
 use drydock_kit::Origin::{Aws, Gap};
 use drydock_kit::resources::{Purpose, Report, ResourceType, Run, Stop, entries, items};
-use drydock_kit::{Registry, SCHEMA_KEPT_DATA, refused};
+use drydock_kit::{Registry, refused};
 use drydock_model::reasons::StackNotice;
 use prost::Message as _;
 use serde_json::Value;
@@ -487,7 +487,7 @@ impl Round<'_> {
     }
 
     fn ask(&mut self, resource: &mut StackResource, operation: &str, request: &Value) -> Result<(), String> {
-        let sent = crate::respelled(Registry::of(self.query.state), operation, request);
+        let sent = crate::respelled(operation, request);
         let (mut call, dropped) = calls::new(&self.query, &self.stack, &self.plan, resource, operation, &sent)?;
         // The handler finds the result by its own request.
         call.name = self.stack.path(format_args!("{}/{}", resource.key(), calls::digest(operation, request)));
@@ -516,13 +516,10 @@ impl Round<'_> {
             **value != before[name] && !report.used.contains(*name) && *name != kind.name_property && !is_stack_s(name)
         });
         let ignored: Vec<String> = unused.map(|(name, _)| name.clone()).chain(step.dropped.iter().cloned()).collect();
-        // Members of release 0.3.0 would drop this field.
-        if self.query.state.schema() >= SCHEMA_KEPT_DATA {
-            resource.ignored.retain(|name| !after[name].is_null() && after[name] == before[name]);
-            resource.ignored.extend(ignored.iter().cloned());
-            resource.ignored.sort();
-            resource.ignored.dedup();
-        }
+        resource.ignored.retain(|name| !after[name].is_null() && after[name] == before[name]);
+        resource.ignored.extend(ignored.iter().cloned());
+        resource.ignored.sort();
+        resource.ignored.dedup();
         let unknown = self.planned(resource).map(PlannedResource::unknown_properties).unwrap_or_default();
         let ignored =
             (!ignored.is_empty()).then(|| format!("Drydock ignores these properties: {}.", ignored.join(", ")));

@@ -8,7 +8,7 @@ use drydock_kit::Origin::{self, Aws, Gap};
 use drydock_kit::Premise;
 use drydock_kit::resources::{entries, items, text};
 use drydock_kit::table::Members;
-use drydock_kit::{Query, Registry, SCHEMA_KEPT_DATA};
+use drydock_kit::{Query, Registry};
 use drydock_model::arn::partition;
 use drydock_model::regions;
 use serde_json::{Value, json};
@@ -548,7 +548,7 @@ impl Inputs<'_> {
     fn resolve(&self, type_name: &str, properties: &mut Value) -> Result<bool, Problem> {
         deferred::resolve_parameters(self.keys, properties)
             .map_err(|error| Problem::from(error).within("Properties"))?;
-        if self.keys.is_dry() || self.query.state.schema() < SCHEMA_KEPT_DATA {
+        if self.keys.is_dry() {
             return Ok(false);
         }
         let kind = types::find(Registry::of(self.query.state), type_name);

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use drydock_kit::AwsError;
 use drydock_kit::resources::{entries, text};
 use drydock_kit::table::Members;
-use drydock_kit::{AwsError, SCHEMA_KEPT_DATA};
 use drydock_model::arn::partition;
 use serde_json::Value;
 
@@ -128,11 +128,11 @@ impl Template<'_> {
         Ok(())
     }
 
-    /// The stage `Processed` of a valid template that has a transform. Members of release 0.3.0 would drop it from the plan.
+    /// The stage `Processed` of a valid template that has a transform.
     pub(crate) fn processed(&self, inputs: &Inputs<'_>) -> Option<String> {
         let root = if self.uses_sam() {
             masked(&self.root)
-        } else if self.uses_extensions() && inputs.query.state.schema() >= SCHEMA_KEPT_DATA {
+        } else if self.uses_extensions() {
             let (values, _) =
                 parameters::bind(&self.root["Parameters"], inputs.parameters, inputs.previous_parameters, inputs.keys)
                     .ok()?;

@@ -1,7 +1,6 @@
 //! Parameters and secrets.
 
 use drydock_kit::Origin::{Aws, Gap};
-use drydock_kit::SCHEMA_KEPT_DATA;
 use drydock_kit::resources::{ResourceType, Run, Step, Stop, text};
 use serde_json::{Value, json};
 
@@ -63,10 +62,7 @@ fn put_secret(run: &Run<'_>) -> Step {
         |property: &str| Some(run.get(property)).filter(|value| !value.is_null() && **value != run.before[property]);
     let generated = new("GenerateSecretString").map(|wanted| defer("generate", wanted.to_string()));
     let value = generated.or_else(|| new("SecretString").map(text));
-    // Earlier releases ignore the type and the replicas, and such a template must keep working during an upgrade.
-    let is_upgraded = run.query.state.schema() >= SCHEMA_KEPT_DATA;
-    let fields = if is_upgraded { "Description KmsKeyId Type" } else { "Description KmsKeyId" };
-    let mut request = run.changes(fields, json!({ "SecretString": value }));
+    let mut request = run.changes("Description KmsKeyId Type", json!({ "SecretString": value }));
     if run.is_new() {
         request["Name"] = run.name.into();
         run.created(run.call("secretsmanager:CreateSecret", request)?, "Id");
@@ -74,9 +70,7 @@ fn put_secret(run: &Run<'_>) -> Step {
         request["SecretId"] = run.id().into();
         run.call("secretsmanager:UpdateSecret", request)?;
     }
-    if is_upgraded {
-        update_replicas(run)?;
-    }
+    update_replicas(run)?;
     run.retag_as_usual("secretsmanager", &json!({ "SecretId": run.id() }))
 }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use drydock_kit::Origin::{self, Aws, Gap};
 use drydock_kit::resources::Failure;
 use drydock_kit::resources::{Purpose, ResourceType, Run, Step, Stop, Wave, camel, capitalized, items, text};
-use drydock_kit::{Millis, Registry, SCHEMA_FAIR_STORES};
+use drydock_kit::{Millis, Registry};
 use drydock_model::arn::short_name;
 use drydock_model::reasons::{ServiceEvent, StopReason};
 use drydock_model::requests::{capacity_providers, daemon, services};
@@ -224,10 +224,8 @@ fn put_provider(run: &Run<'_>) -> Step {
     let mut request =
         run.request("AutoScalingGroupProvider ManagedInstancesProvider ClusterName>Cluster", json!({ "Name": name }));
     if run.is_new() {
-        // From this schema on, ECS returns an existing provider of the same group, which the stack would adopt and later delete.
-        if run.query.state.schema() >= SCHEMA_FAIR_STORES {
-            run.refuse_existing(|| active_provider(run, name.clone())?.ok_or_else(|| run.missing()))?;
-        }
+        // ECS returns an existing provider of the same group, which the stack would adopt and later delete.
+        run.refuse_existing(|| active_provider(run, name.clone())?.ok_or_else(|| run.missing()))?;
         request["Tags"] = tags(run);
         call(run, "CreateCapacityProvider", &request)?;
         run.created(name, "");

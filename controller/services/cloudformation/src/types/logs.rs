@@ -1,7 +1,6 @@
 //! Log groups and log streams. The recorded services have the other types of CloudWatch Logs.
 
 use drydock_kit::Origin::Aws;
-use drydock_kit::SCHEMA_KEPT_DATA;
 use drydock_kit::resources::{ResourceType, Run, Step, Stop, text};
 use serde_json::{Value, json};
 
@@ -41,11 +40,8 @@ fn put_log_group(run: &Run<'_>) -> Step {
     {
         return Err(Stop::failed(Aws, "The class of a log group can't be changed."));
     }
-    // Earlier releases ignore these properties, and their stacks must keep working during an upgrade.
-    if run.query.state.schema() >= SCHEMA_KEPT_DATA {
-        put_protection(run)?;
-        put_policies(run, &arn)?;
-    }
+    put_protection(run)?;
+    put_policies(run, &arn)?;
     put_retention(run, run.name)?;
     run.retag(&json!({ "resourceArn": arn }), ["logs:TagResource", "tags"], ["logs:UntagResource", "tagKeys"], None)
 }

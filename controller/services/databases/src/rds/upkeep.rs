@@ -5,7 +5,7 @@ use drydock_kit::Origin::{self, Aws};
 use drydock_kit::table::rows::some;
 use drydock_kit::table::template::text;
 use drydock_kit::table::{self, Answered, Members};
-use drydock_kit::{Apply, Call, Millis, Next, Outcome, Query, SCHEMA_KEPT_DATA, Timer};
+use drydock_kit::{Apply, Call, Millis, Next, Outcome, Query, Timer};
 use drydock_state::Answer;
 use drydock_state::row::DocumentRow;
 use serde::{Deserialize, Serialize};
@@ -58,10 +58,6 @@ fn next(
     due: fn(&Owner, &Members, &Query<'_>) -> Option<Action>,
 ) -> Next {
     let later = Next::At(query.now + POLL_MS);
-    // The write would finish the upgrade, which is the operator's decision.
-    if query.state.schema() < SCHEMA_KEPT_DATA {
-        return later;
-    }
     let record = owner.resource.records(query.state, query.scope).get(&row.key.name);
     let Some(action) = record.and_then(|record| due(owner, &record.members, query)) else { return later };
     let upkeep = Upkeep { is_cluster: owner.is_cluster, action };

@@ -3,9 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use drydock_kit::Origin::Gap;
 use drydock_kit::table::{Extra, Operation};
-use drydock_kit::{SCHEMA_KEPT_DATA, refused};
 use serde_json::{Value, json};
 
 /// The field in which a stack gives an instance, a group, a launch template or a launch configuration the lines from its metadata.
@@ -19,16 +17,7 @@ const TABLE_CHARS_MAX: usize = 64;
 /// Lets an operation take [`FIELD`].
 pub(crate) const fn with_ecs_config(operation: Operation) -> Operation {
     const EXTRAS: &[Extra] = &[(FIELD, Value::is_string)];
-    operation.extended(EXTRAS).on_leader(|leader, request| {
-        if request.contains_key(FIELD) && leader.state.schema() < SCHEMA_KEPT_DATA {
-            return Err(refused(
-                Gap,
-                "ValidationError",
-                "ECS_CLUSTER in metadata is available once all controllers have this release.",
-            ));
-        }
-        Ok(())
-    })
+    operation.extended(EXTRAS)
 }
 
 /// The agent's settings in the commands and files of `AWS::CloudFormation::Init`.

@@ -2,8 +2,8 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use drydock_kit::Millis;
 use drydock_kit::resources::{ResourceType, Run, Step, Wave, items, text};
-use drydock_kit::{Millis, SCHEMA_FAIR_STORES};
 use serde_json::{Value, json};
 
 use super::{create, delete, retag};
@@ -150,8 +150,7 @@ fn launch_request(run: &Run<'_>) -> Value {
         });
         [run.request("", interface)]
     });
-    // Controllers of earlier releases don't know this field of RunInstances.
-    let settings = init_settings(run).filter(|_| run.query.state.schema() >= SCHEMA_FAIR_STORES);
+    let settings = init_settings(run);
     let fixed = json!({
         "MinCount": 1, "MaxCount": 1, "IamInstanceProfile": profile, "Placement": zone, "NetworkInterfaces": interfaces,
         ecs_config::FIELD: settings,

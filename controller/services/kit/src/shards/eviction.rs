@@ -1,7 +1,5 @@
-//! The bound on the size of all streams. Reading a stream frees nothing, so refusing records at the bound would stop its producers until a
-//! day's retention had passed. The largest stream therefore loses the records that its consumers have had an hour to read, and producers
-//! are refused only if it has none. A table's stream can't refuse a change, so it loses younger records too. Smaller streams go on in
-//! the reserve, and when that is full, the largest stream loses records of any age.
+//! The bound on the size of all streams. At the bound, large streams refuse records, and smaller streams go on in the reserve. Entries
+//! before [`SCHEMA_SEALED`] evicted the oldest records of the largest stream instead.
 
 use std::collections::BTreeMap;
 
@@ -9,14 +7,14 @@ use super::trimming::discard_while;
 use super::{Shard, list, losses, usage};
 use crate::proto::state::ShardUsage;
 use crate::shares::{self, Budget};
-use crate::{Apply, Millis, Query, SCHEMA_FAIR_STORES, Scope, ServiceProblem, State};
+use crate::{Apply, Millis, Query, SCHEMA_FAIR_STORES, SCHEMA_SEALED, Scope, ServiceProblem, State};
 
 /// Bytes that one eviction frees, so that only few appends search for the largest stream.
 const EVICTED_BYTES: u64 = 1_024 * 1_024;
 /// A younger record is evicted only when the reserve is full.
 const PROTECTED_MS: Millis = 3_600_000;
 
-/// Bytes of the records of all streams in a cluster. Replicas of earlier releases keep them in memory.
+/// Bytes of the records of all streams in a cluster. Earlier releases kept them in memory.
 #[must_use]
 pub const fn bytes_max(schema: u32) -> u64 {
     if schema >= SCHEMA_FAIR_STORES { 3 << 30 } else { 256 << 20 }
@@ -30,11 +28,33 @@ fn is_protected(shard: &Shard, ages_from: Millis, now: Millis) -> bool {
     !shard.is_of_table() && now < ages_from + PROTECTED_MS
 }
 
-/// Checks that a stream can take this many bytes from a producer without evicting a protected record.
+/// Checks that a stream can take this many bytes.
+///
+/// # Errors
+/// The message for a writer that must wait.
+pub fn check_room(apply: &Apply<'_>, stream: &str, bytes: u64) -> Result<(), String> {
+    let total = total_bytes(apply.state) + bytes;
+    if apply.schema < SCHEMA_SEALED || total <= bytes_max(apply.schema) {
+        return Ok(());
+    }
+    let own: u64 = list(apply.state, apply.scope, stream).iter().map(|shard| shard.bytes).sum();
+    budget(apply.schema).fits_reserve(own + bytes, total).ok_or_else(|| {
+        format!(
+            "Drydock keeps at most {} MiB of records in the streams of a cluster. Wait until records expire, shorten a retention, or \
+             delete a stream.",
+            bytes_max(apply.schema) >> 20
+        )
+    })
+}
+
+/// Like [`check_room`], for the producers of Kinesis, which earlier entries refused if only protected records could have made room.
 ///
 /// # Errors
 /// The message for a producer that must wait.
-pub fn check_room(apply: &Apply<'_>, stream: &str, bytes: u64) -> Result<(), String> {
+pub fn check_room_for_producer(apply: &Apply<'_>, stream: &str, bytes: u64) -> Result<(), String> {
+    if apply.schema >= SCHEMA_SEALED {
+        return check_room(apply, stream, bytes);
+    }
     let total = total_bytes(apply.state) + bytes;
     if apply.schema < SCHEMA_FAIR_STORES || total <= bytes_max(apply.schema) {
         return Ok(());
@@ -56,12 +76,12 @@ pub fn check_room(apply: &Apply<'_>, stream: &str, bytes: u64) -> Result<(), Str
     ))
 }
 
-/// Counts the bytes of a new record, and evicts old records until the bound holds again.
+/// Counts the bytes of a new record. Earlier entries also evict old records until the bound holds again.
 pub(super) fn make_room(apply: &mut Apply<'_>, bytes: u64) {
     let mut own_usage = usage(apply.state, apply.scope);
     own_usage.bytes += bytes;
     apply.put_document(apply.scope, "", &own_usage);
-    while total_bytes(apply.state) > bytes_max(apply.schema) {
+    while apply.schema < SCHEMA_SEALED && total_bytes(apply.state) > bytes_max(apply.schema) {
         if apply.schema >= SCHEMA_FAIR_STORES {
             let Some((stream, _)) = largest_streams(apply.state).into_iter().next() else { break };
             if evict(apply, &stream) == 0 {
@@ -142,10 +162,10 @@ pub(super) fn problems(query: &Query<'_>) -> Vec<ServiceProblem> {
     if usage(query.state, query.scope).bytes == 0 || !budget(query.state.schema()).is_crowded(total) {
         return Vec::new();
     }
-    let consequence = if query.state.schema() >= SCHEMA_FAIR_STORES {
-        "the largest stream loses its records of more than an hour ago, and then refuses new records"
+    let consequence = if query.state.schema() >= SCHEMA_SEALED {
+        "large streams refuse new records"
     } else {
-        "any stream can lose records until you run `drydock controller finish-upgrade`"
+        "the largest stream loses records until you run `drydock controller finish-upgrade`"
     };
     let problem = |(stream, bytes): (Stream, u64)| {
         let message = format!(

@@ -1,4 +1,4 @@
-//! The acknowledged records that were evicted, or that expired before a consumer got them. No client gets an error for such a loss, so
+//! The acknowledged records that an earlier release evicted, or that expired before a consumer got them. No client gets an error for such a loss, so
 //! `drydock status` reports it.
 
 use drydock_proto::control::FindingResource;

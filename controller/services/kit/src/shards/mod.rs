@@ -8,10 +8,9 @@ mod pages;
 mod reading;
 mod trimming;
 
-pub use eviction::{bytes_max, check_room};
+pub use eviction::{bytes_max, check_room, check_room_for_producer};
 pub use losses::{LOSS, LOSS_FINDING};
 pub use reading::{Positions, ends, get, list, unread};
-pub use trimming::downtime_would_lose_records;
 
 use crate::proto::state::{RecordLoss, ShardUsage};
 pub use crate::proto::state::{Shard, ShardRecord};

@@ -13,8 +13,6 @@ use crate::{
 const TRIMMED_BYTES_MAX: u64 = 4 * 1_024 * 1_024;
 /// Expired records stay for up to this time, so that a shard needs at most one entry for them in this time.
 const TRIM_DELAY_MS: Millis = 60_000;
-/// Until an upgrade has ended, a shorter downtime may count towards retention. After a longer one, consumers get at least this time.
-const GRACE_MS: Millis = 3_600_000;
 
 pub(super) const TRIM: &str = "/drydock.shards/Trim";
 
@@ -96,17 +94,6 @@ fn trim(apply: &mut Apply<'_>, mut shard: Shard) {
     }
 }
 
-/// Whether records would be lost if the clock were set from `now` to `to` by an entry that counts downtime towards their age.
-#[must_use]
-pub fn downtime_would_lose_records(state: &State, now: Millis, to: Millis) -> bool {
-    let is_at_risk = |scope: &Scope, shard: &Shard| {
-        let expires_at = shard.oldest_expires_at().into_iter().chain(shard.unread_expires_at(state, scope)).min();
-        expires_at.is_some_and(|at| at < to + GRACE_MS)
-    };
-    to >= now + GRACE_MS
-        && state.scopes().any(|scope| state.documents::<Shard>(scope, "").iter().any(|shard| is_at_risk(scope, shard)))
-}
-
 impl Shard {
     /// The time from which the age of the oldest record counts.
     pub(super) fn oldest_ages_from(&self) -> Option<Millis> {
@@ -129,15 +116,6 @@ impl Shard {
     fn position_of_consumer(&self, consumer: &StreamConsumer) -> u64 {
         consumer.positions.get(&self.number).copied().unwrap_or(self.oldest_position)
     }
-
-    /// When the first record that a consumer still needs becomes too old, for the stream or for that consumer.
-    fn unread_expires_at(&self, state: &State, scope: &Scope) -> Option<Millis> {
-        let expires_at = |consumer: &StreamConsumer| {
-            let record = self.records(state, scope, self.position_of_consumer(consumer)).next()?;
-            Some(self.ages_from(&record) + consumer.age_max_ms.unwrap_or(Millis::MAX).min(self.retention_ms))
-        };
-        self.consumers(state, scope).iter().filter_map(expires_at).min()
-    }
 }
 
 impl Timed for Shard {
@@ -146,12 +124,6 @@ impl Timed for Shard {
         let due_at = expires_at + TRIM_DELAY_MS;
         if query.now < due_at {
             return Next::At(due_at);
-        }
-        // An entry of an earlier schema can't note the loss, and the records may only have aged during a downtime.
-        if query.state.schema() < SCHEMA_FAIR_STORES
-            && self.unread_expires_at(query.state, query.scope).is_some_and(|at| at <= query.now)
-        {
-            return Next::At(query.now + TRIM_DELAY_MS);
         }
         let request = TrimShard { stream: self.stream.clone(), number: self.number };
         Next::Write(Call { operation: TRIM.to_owned(), request: request.encode_to_vec() })

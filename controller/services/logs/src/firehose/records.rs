@@ -169,6 +169,8 @@ fn append(apply: &mut Apply<'_>, request: &Members, records: Vec<Vec<u8>>) -> Re
     if shard.bytes >= BUFFER_BYTES_MAX {
         return Err(refused(Origin::Machine, "ServiceUnavailableException", "Slow down."));
     }
+    let room = shards::check_room(apply, &shard.stream, records.iter().map(|data| data.len() as u64).sum());
+    room.map_err(|message| refused(Origin::Gap, "ServiceUnavailableException", message))?;
     let positions = records.into_iter().filter_map(|data| shards::append(apply, &shard.stream, 0, "", data));
     Ok(Appended {
         ids: positions.map(|position| shard.sequence_number(position)).collect(),

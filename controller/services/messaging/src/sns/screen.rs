@@ -4,11 +4,11 @@
 use drydock_kit::Origin::{self, Aws, Gap};
 use drydock_kit::table::Members;
 use drydock_kit::table::template::{items, text, texts};
-use drydock_kit::{AwsError, Leader, SCHEMA_FAIR_STORES, SCHEMA_KEPT_DATA, Scope, refused};
+use drydock_kit::{AwsError, Leader, SCHEMA_KEPT_DATA, Scope, refused};
 use serde_json::Value;
 
 use super::filter::Filter;
-use super::subscriptions::{self, RETURN_ARN, Subscription};
+use super::subscriptions::{self, Subscription};
 use super::topics::{self, Topic};
 use super::{TABLE, invalid};
 use crate::{batch, is_name, non_empty, payload};
@@ -65,10 +65,6 @@ pub(super) fn removed_permission(leader: &Leader<'_>, given: &mut Members) -> Ve
 }
 
 pub(super) fn new_subscription(leader: &Leader<'_>, given: &mut Members) -> Verdict {
-    // The oldest entries would store the field.
-    if leader.state.next_schema(0) < SCHEMA_FAIR_STORES {
-        given.remove(RETURN_ARN);
-    }
     check_arn(leader.scope, "TopicArn", text(given, "TopicArn"))?;
     let topic = Topic::open(leader.state, leader.scope, text(given, "TopicArn"))?;
     if text(given, "Protocol") == "sqs" && text(given, "Endpoint").ends_with(".fifo") && !topic.is_fifo() {

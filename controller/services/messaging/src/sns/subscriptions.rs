@@ -28,7 +28,7 @@ const LOAD_BALANCER: &str = "://127.31.";
 const TOKEN_IDS: usize = 9;
 /// The same in entries before [`SCHEMA_FAIR_STORES`].
 const FORMER_TOKEN_IDS: usize = 2;
-pub(super) const RETURN_ARN: &str = "ReturnSubscriptionArn";
+const RETURN_ARN: &str = "ReturnSubscriptionArn";
 pub(super) const DEFAULT_FILTER_SCOPE: &str = "MessageAttributes";
 pub(super) const FIFO_QUEUE_OF_STANDARD_TOPIC: &str =
     "Endpoint Reason: FIFO SQS Queues can not be subscribed to standard SNS topics";

@@ -17,7 +17,7 @@ use crate::definition::{Definition, State};
 use crate::journal::Journal;
 use crate::paths::{Environment, merge};
 use crate::proto::state::{WorkflowExecution, WorkflowFrame as Frame, WorkflowPhase as Phase, WorkflowResult};
-use crate::{DATA_LIMIT, Failure, Origin, RUNTIME, TIMEOUT, budget, choices, digest, is_upgraded, last_part};
+use crate::{DATA_LIMIT, Failure, Origin, RUNTIME, TIMEOUT, budget, choices, digest, last_part};
 
 /// The log's name for the write that stores a step.
 pub(crate) const STEP: &str = "/drydock.stepfunctions/Step";
@@ -319,9 +319,7 @@ impl<'a> Run<'a> {
     fn go_on(&mut self, frame: &mut Frame, exit: &Value, output: String, variables: Option<Assignment>) -> Move {
         let state = self.state(frame);
         let name = self.journal.keep(state.name);
-        // A controller of release 0.3.0 couldn't show the variables in the history.
-        let shown = variables.as_ref().filter(|_| is_upgraded(self.journal.state));
-        let shown = shown.map_or_else(String::new, |assignment| self.journal.keep(&assignment.changed));
+        let shown = variables.as_ref().map_or_else(String::new, |assignment| self.journal.keep(&assignment.changed));
         self.log(
             frame,
             &format!("{}StateExited", state.kind),

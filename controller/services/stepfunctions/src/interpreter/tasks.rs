@@ -8,7 +8,7 @@ use crate::paths::Environment;
 use crate::proto::state::{WorkflowCall, WorkflowResult};
 use crate::resource::{Action, Resource, Wait};
 use crate::results::Exchange;
-use crate::{Failure, Origin, TIMEOUT, calls, is_upgraded, task_tokens, traces};
+use crate::{Failure, Origin, TIMEOUT, calls, task_tokens, traces};
 
 impl<'a> Run<'a> {
     fn resource(&self, frame: &Frame) -> Result<Resource<'a>, Failure> {
@@ -21,7 +21,7 @@ impl<'a> Run<'a> {
         let resource = self.resource(frame)?;
         let number = self.number();
         let execution = &self.journal.own;
-        let token = task_tokens::new(self.journal.state, execution, number);
+        let token = task_tokens::new(execution, number);
         // A token can also end the wait of a `.sync` state early.
         if resource.wait != Wait::Response {
             environment.provide("Task", json!({ "Token": token }));
@@ -52,10 +52,7 @@ impl<'a> Run<'a> {
             "Task" => [("parameters", &*parameters), ("region", &*scope.region)],
             _ => [("input", &*parameters), ("resource", resource.arn)],
         });
-        // A controller of release 0.3.0 would show these numbers as strings.
-        if is_upgraded(self.journal.state) {
-            details.extend([("timeoutInSeconds", &*timeout), ("heartbeatInSeconds", &*heartbeat)]);
-        }
+        details.extend([("timeoutInSeconds", &*timeout), ("heartbeatInSeconds", &*heartbeat)]);
         self.log(frame, &format!("{prefix}Scheduled"), &details);
         if !is_activity {
             self.log(frame, &format!("{prefix}Started"), &integration(&resource));

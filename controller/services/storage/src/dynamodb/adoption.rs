@@ -4,7 +4,7 @@ use drydock_kit::Origin;
 use drydock_kit::proto::state::RecordedResource;
 use drydock_kit::table::rows::text;
 use drydock_kit::table::{self, Answered, Members, Records, typed};
-use drydock_kit::{Apply, AwsError, Millis, Next, SCHEMA_KEPT_DATA, Scope, State, Timer, refused};
+use drydock_kit::{Apply, AwsError, Next, Scope, State, Timer, refused};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -14,8 +14,6 @@ use crate::dynamodb_streams;
 
 /// The internal operation, whose request is an [`Adoption`].
 pub const OPERATION: &str = "AdoptTable";
-/// How often a table with a stream looks whether the upgrade has ended.
-const UPGRADE_POLL_MS: Millis = 10_000;
 /// The attribute for the data of an earlier release that DynamoDB can't represent. It is a list of JSON texts.
 const SET_ASIDE: &str = "drydock:set-aside";
 
@@ -32,8 +30,6 @@ pub(crate) const TIMER: Timer = table::timer(TABLES, |row, query| {
     let Some(table) = Definition::find(query.state, query.scope, &row.key.name) else { return Next::Idle };
     if !dynamodb_streams::is_missing(query.state, query.scope, &table) {
         Next::Idle
-    } else if query.state.schema() < SCHEMA_KEPT_DATA {
-        Next::At(query.now + UPGRADE_POLL_MS)
     } else {
         Next::call("dynamodb", OPERATION, json!(Adoption { table_name: table.table_name }))
     }

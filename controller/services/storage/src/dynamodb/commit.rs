@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::definition::Definition;
-use super::events::Cause;
+use super::events::{self, Cause};
 use super::{adoption, store};
 use crate::proto::state::{TableItem, TableToken};
 
@@ -19,7 +19,7 @@ use crate::proto::state::{TableItem, TableToken};
 pub const OPERATION: &str = "CommitItems";
 /// The log's name for a table's write that ends in [`Outcome::Rebind`] if its commit is outdated. Clients and timers then try again.
 pub const ATTEMPT: &str = "/drydock.dynamodb/Attempt";
-/// The same write, as one that ends an upgrade. Its items exceed the limit of schema 7.
+/// The name under which release 0.5.0 logged the same write if it ended an upgrade.
 pub(crate) const ATTEMPT_IN_RESERVE: &str = "/drydock.dynamodb/AttemptInReserve";
 const OUTDATED: &str = "TransactionConflictException";
 
@@ -132,6 +132,9 @@ pub(super) fn commit_items(apply: &mut Apply<'_>, request: &Members) -> Answered
     let definitions =
         definitions.ok_or_else(|| refused(Origin::Machine, OUTDATED, "Another request has changed the items."))?;
     commit.check_room(apply.state, apply.scope, apply.schema)?;
+    for (definition, table) in definitions.iter().zip(commit.tables.values()) {
+        events::check_room(apply, definition, table)?;
+    }
     for (definition, table) in definitions.iter().zip(commit.tables.into_values()) {
         for (key, attributes) in table.writes {
             store::write(apply, definition, &key, attributes.map(store::Encoded::into_document), Cause::Request);

@@ -2,10 +2,11 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use drydock_kit::{Apply, hex, shards, table};
+use drydock_kit::{Apply, AwsError, Origin, hex, refused, shards, table};
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
+use super::commit::TableCommit;
 use super::definition::{Definition, size_of};
 use super::destinations::PRECISION;
 use super::store::TableItem;
@@ -19,6 +20,22 @@ pub(super) enum Cause {
 
 /// The old and the new item.
 type Images<'a> = [Option<&'a TableItem>; 2];
+
+/// Refuses writes whose records the table's streams have no room for. SDKs retry the exception after a pause.
+pub(super) fn check_room(apply: &Apply<'_>, table: &Definition, commit: &TableCommit) -> Result<(), AwsError> {
+    let sizes = commit.writes.iter().map(|(key, item)| key.len() + item.as_ref().map_or(0, |item| item.json.len()));
+    let Some(bytes) = sizes.reduce(std::ops::Add::add) else { return Ok(()) };
+    let destination = table.destination();
+    let own = table.latest_stream_arn.as_deref().filter(|arn| is_open(apply, arn));
+    let mut streams = own.into_iter().chain(destination.iter().filter_map(|one| one["StreamArn"].as_str()));
+    let room = streams.try_for_each(|stream| shards::check_room(apply, stream, bytes as u64));
+    room.map_err(|message| refused(Origin::Gap, "ProvisionedThroughputExceededException", message))
+}
+
+/// A table keeps the ARN of a stream that was disabled.
+fn is_open(apply: &Apply<'_>, stream: &str) -> bool {
+    shards::get(apply.state, apply.scope, stream, SHARD).is_some_and(|shard| shard.is_open())
+}
 
 pub(super) fn publish(apply: &mut Apply<'_>, table: &Definition, key: &str, images: Images<'_>, cause: Cause) {
     let destination = table.destination();

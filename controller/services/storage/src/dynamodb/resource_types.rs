@@ -4,7 +4,6 @@ use std::cell::RefCell;
 
 use drydock_kit::Origin;
 use drydock_kit::Premise;
-use drydock_kit::SCHEMA_KEPT_DATA;
 use drydock_kit::resources::{ResourceType, Run, Step, Stop, entries, items, text};
 use drydock_kit::table::rows::set;
 use serde::Deserialize as _;
@@ -67,11 +66,8 @@ fn put_table(run: &Run<'_>) -> Step {
         run.call("dynamodb:UpdateContinuousBackups", run.request(RECOVERY, table))?;
     }
     update_ttl(run, &current)?;
-    // Earlier releases ignore these properties, and such a template must keep working during an upgrade.
-    if run.query.state.schema() >= SCHEMA_KEPT_DATA {
-        update_policy_and_insights(run)?;
-        update_destination(run, &current)?;
-    }
+    update_policy_and_insights(run)?;
+    update_destination(run, &current)?;
     run.retag_as_usual("dynamodb", &json!({ "ResourceArn": run.attribute("Arn") }))
 }
 

@@ -5,7 +5,7 @@ use drydock_kit::proto::state::RecordedResource;
 use drydock_kit::shares::{self, Budget};
 use drydock_kit::{AwsError, Query, SCHEMA_FAIR_STORES, Scope, ServiceProblem, State, refused};
 
-use super::commit::{ATTEMPT, ATTEMPT_IN_RESERVE, Commit};
+use super::commit::Commit;
 use super::definition::{Definition, TABLES};
 use super::store;
 
@@ -19,14 +19,6 @@ const fn budget(schema: u32) -> Budget {
 }
 
 impl Commit {
-    /// The log's name for the write that carries the commit.
-    #[must_use]
-    pub fn operation(&self, state: &State, scope: &Scope) -> &'static str {
-        let fits = |schema| self.check_room(state, scope, schema).is_ok();
-        let needs_upgrade = state.schema() < SCHEMA_FAIR_STORES && !fits(state.schema()) && fits(SCHEMA_FAIR_STORES);
-        if needs_upgrade { ATTEMPT_IN_RESERVE } else { ATTEMPT }
-    }
-
     /// Checks that an entry of this schema finds room for the items.
     ///
     /// # Errors

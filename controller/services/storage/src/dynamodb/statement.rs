@@ -42,6 +42,23 @@ fn token(statement: &str, mut start: usize) -> Option<Range<usize>> {
     }
 }
 
+/// The table and the index that a statement names.
+#[must_use]
+pub fn table_and_index(statement: &str) -> Option<(&str, Option<&str>)> {
+    target(statement).map(|target| (target.table, target.index))
+}
+
+/// Whether a statement may select a list of partitions, by `key IN […]` or by several comparisons `key = …`.
+#[must_use]
+pub fn may_list_partitions(statement: &str, key: &str) -> bool {
+    let spans = std::iter::successors(token(statement, 0), |previous| token(statement, previous.end));
+    let tokens: Vec<&str> = spans.map(|span| statement[span].trim_matches('"')).collect();
+    let count = |first: &str, second: &str| {
+        tokens.array_windows().filter(|[one, next]| *one == first && next.eq_ignore_ascii_case(second)).count()
+    };
+    count(key, "IN") > 0 || count(key, "=") > 1
+}
+
 pub(super) fn target(statement: &str) -> Option<Target<'_>> {
     let spans = std::iter::successors(token(statement, 0), |previous| token(statement, previous.end));
     let mut tokens = spans.map(|span| (&statement[span.clone()], span)).filter(|(text, _)| *text != "(").peekable();

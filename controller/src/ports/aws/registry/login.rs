@@ -10,7 +10,6 @@ use base64::engine::general_purpose::STANDARD;
 use drydock_controller_hooks::host::caller::{Caller, Rights};
 use drydock_controller_hooks::host::errors::ApiError;
 use drydock_state::Millis;
-use drydock_state::command::SCHEMA_CALLS;
 use drydock_storage::blobs::KEEP_ADDRESS;
 use serde_json::{Value, json};
 
@@ -87,10 +86,6 @@ pub(in super::super) async fn completed(
             "CreateRepository" | "DescribeRepositories" | "DeleteRepository" | "GetAuthorizationToken"
         )
     {
-        return Ok(document);
-    }
-    if operation == "DescribeRepositories" && port.core.next_schema() < SCHEMA_CALLS {
-        // There is none yet, and to keep the address would end the upgrade.
         return Ok(document);
     }
     let for_engine = header(&head.headers, "host").map(|host| registry_address(&port.core, host));

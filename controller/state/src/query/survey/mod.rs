@@ -12,21 +12,15 @@ use std::sync::Arc;
 
 use drydock_model::arn::Scope;
 use drydock_model::status::{ClusterStatus, ServiceStatus};
-use drydock_proto::control::{
-    LocateRequest, LocateResponse, Location, MissingRule, SplitFileSystem, SurveyRequest, SurveyResponse,
-    SurveyedService,
-};
+use drydock_proto::control::{LocateRequest, LocateResponse, Location, SplitFileSystem, SurveyRequest, SurveyResponse};
 pub use topology::{Node, Topology};
 
 use super::catalog::{self, Catalog};
-use crate::key::ServiceKey;
 use crate::row::{ClusterRow, RevisionRow, ServiceRow};
 use crate::tables::State;
 
 /// Clusters, and services, that Locate lists if it is given no name. The others are left out.
 const UNNAMED_MAX: usize = 100;
-/// Services in a survey. The others are left out.
-const SURVEYED_MAX: usize = 1_000;
 /// Dependencies of one service. The others are left out.
 const WARNINGS_MAX: usize = 50;
 
@@ -102,35 +96,10 @@ impl<'a> Survey<'a> {
         LocateResponse { region: self.home.region.clone(), clusters, services }
     }
 
-    /// Survey. The missing rules come from the model of the network.
+    /// Survey.
     #[must_use]
-    pub fn survey(&self, request: &SurveyRequest, rules_of: &dyn Fn(ServiceKey) -> Vec<MissingRule>) -> SurveyResponse {
-        let (mut warned, mut unsteady) = (Vec::new(), Vec::new());
-        for row in self.services() {
-            let (recorded_dependencies, missing_rules) = (self.recorded_dependencies(row), rules_of(row.key));
-            let steady = row.progress.steady;
-            let lacks_healthy_target = self.lacks_healthy_target(row);
-            let list = match recorded_dependencies.is_empty() && missing_rules.is_empty() && !lacks_healthy_target {
-                false => &mut warned,
-                true if steady => continue,
-                true => &mut unsteady,
-            };
-            if list.len() < SURVEYED_MAX {
-                let location = Some(self.location(row));
-                list.push(SurveyedService {
-                    location,
-                    steady,
-                    recorded_dependencies,
-                    missing_rules,
-                    lacks_healthy_target,
-                });
-            }
-        }
-        SurveyResponse {
-            services: warned.into_iter().chain(unsteady).take(SURVEYED_MAX).collect(),
-            recorded_resources: catalog::listed(self.state, &self.home.account, request.all_recorded),
-            split_file_systems: self.state.split_file_systems(),
-        }
+    pub fn survey(&self, request: &SurveyRequest) -> SurveyResponse {
+        SurveyResponse { recorded_resources: catalog::listed(self.state, &self.home.account, request.all_recorded) }
     }
 
     /// The file systems that a service mounts, and whose data differs between machines.

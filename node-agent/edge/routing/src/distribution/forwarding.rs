@@ -107,6 +107,12 @@ impl Visit<'_> {
         self.has_cookies_in_key() || Kind::Cookie.selection(self.behavior.forwarded.as_ref()).is_some()
     }
 
+    /// Whether the request has a signed URL or signed cookies. Their signature isn't verified.
+    pub(super) fn names_key_pair(&self) -> bool {
+        self.query.split(|byte| *byte == b'&').any(|pair| name_of(pair) == b"Key-Pair-Id")
+            || !self.cookies(|name| name == b"CloudFront-Key-Pair-Id").is_empty()
+    }
+
     /// Sorted by name, as CloudFront sends them.
     fn cookies(&self, is_wanted: impl Fn(&[u8]) -> bool) -> Vec<u8> {
         let lines = self.request.headers.get_all(COOKIE).into_iter();

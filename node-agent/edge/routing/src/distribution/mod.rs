@@ -143,6 +143,9 @@ impl<'a> Visit<'a> {
             return forbidden("A GET request can't have a body.");
         }
         if self.distribution.serves(behavior) {
+            if behavior.needs_signature && !self.distribution.row.admits_unsigned_requests && !self.names_key_pair() {
+                return forbidden("Missing Key-Pair-Id query parameter or cookie value");
+            }
             return None;
         }
         let status = if behavior.needs_signature { StatusCode::FORBIDDEN } else { StatusCode::SERVICE_UNAVAILABLE };
