@@ -1,7 +1,7 @@
 //! Deploys a project's stack, waits for its services, and says where they are and what was found.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime};
 
 use drydock_client::client::Kind;
 use drydock_client::failure::Failure;
@@ -17,7 +17,7 @@ use super::record::Record;
 use super::services::{LOOK_PAUSE, Service};
 use super::session::Session;
 use super::stack::{self, Site};
-use super::{machine_wide, outside};
+use super::{machine_wide, outside, start_failures};
 
 /// With `--once`, services that aren't steady after this time are a failure.
 const STEADY_MAX: Duration = Duration::from_secs(300);
@@ -85,7 +85,9 @@ impl<'a> Deployer<'a> {
     }
 
     pub(super) async fn run_once(mut self) -> Result<(), Failure> {
+        let start = SystemTime::now();
         self.deploy().await?;
+        self.fail_like_aws(start).await?;
         self.set_up().await?;
         let outcome = self.await_services(Goal::Steady).await;
         self.summarize().await?;
@@ -104,13 +106,16 @@ impl<'a> Deployer<'a> {
             self.open_ports = ports::reopen(session, &self.services().await?).await;
         }
         let mut is_first = true;
+        let mut unfinished_since = None;
         loop {
             // A template's deployment waits for crashing services, and continues in the cluster. Terraform is better left to finish.
             let can_interrupt = !session.plan().parts.iter().any(|part| matches!(part.stack, Stack::Terraform(_)));
+            let start = *unfinished_since.get_or_insert_with(SystemTime::now);
             let outcome = tokio::select! {
-                outcome = self.deploy() => outcome,
+                outcome = async { self.deploy().await?; self.fail_like_aws(start).await } => outcome,
                 () = session.deployment_request.notified(), if can_interrupt => continue,
             };
+            unfinished_since = None;
             if std::mem::take(&mut is_first) && !matches!(outcome, Ok(()) | Err(Failure::Wait(_))) {
                 return outcome;
             }
@@ -179,6 +184,15 @@ impl<'a> Deployer<'a> {
             }
         }
         Ok(())
+    }
+
+    /// The summary has the finding that names the cause.
+    async fn fail_like_aws(&mut self, deployment_start: SystemTime) -> Result<(), Failure> {
+        let outcome = Box::pin(start_failures::provoke(self.session, &self.services().await?, deployment_start)).await;
+        if matches!(outcome, Err(Failure::Wait(_))) {
+            self.summarize().await?;
+        }
+        outcome
     }
 
     /// Lists what was invented, and gives it to the cluster's checks. Fails if a service is only a placeholder.

@@ -21,6 +21,7 @@ mod rollback;
 mod services;
 mod session;
 pub mod stack;
+mod start_failures;
 mod sync;
 pub mod unfinished;
 mod updates;

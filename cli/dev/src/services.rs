@@ -187,7 +187,7 @@ impl Service {
         Ok(tasks)
     }
 
-    async fn stop(&self, arns: &BTreeSet<String>) -> Result<(), Failure> {
+    pub(super) async fn stop(&self, arns: &BTreeSet<String>) -> Result<(), Failure> {
         for task in self.tasks().await?.into_iter().filter(|task| arns.contains(task.task_arn())) {
             let reason = Some("Replaced by drydock dev".to_owned());
             let request = StopTaskRequest { cluster: self.context.in_cluster(), task: task.task_arn, reason };

@@ -33,6 +33,7 @@ pub struct Account<'a> {
     pub(crate) policies: Policies,
     pub(crate) network: crate::network::Cache,
     incomplete: OnceCell<BTreeSet<String>>,
+    is_being_deployed: OnceCell<bool>,
     stacks: OnceCell<Vec<Outline>>,
     automation: OnceCell<Result<Automation, Unreadable>>,
     workloads: OnceCell<Result<Vec<Workload<'a>>, Unreadable>>,
@@ -52,6 +53,7 @@ impl<'a> Account<'a> {
             network: crate::network::Cache::new(),
             policies: Policies::new(),
             incomplete: OnceCell::new(),
+            is_being_deployed: OnceCell::new(),
             stacks: OnceCell::new(),
             automation: OnceCell::new(),
             workloads: OnceCell::new(),
@@ -69,6 +71,14 @@ impl<'a> Account<'a> {
     #[must_use]
     pub const fn is_offline(&self) -> bool {
         self.offline.is_some() || self.is_configuration_only
+    }
+
+    /// Whether `drydock dev` is deploying. It says only afterwards which resources are stand-ins or rest on guesses, so until then no
+    /// failure is certain.
+    pub(crate) fn is_being_deployed(&self) -> bool {
+        *self
+            .is_being_deployed
+            .get_or_init(|| self.query.state.local_projects().iter().any(|project| project.is_deploying))
     }
 
     /// `None` for templates, and for a running cluster whose projects have no facts.

@@ -23,6 +23,7 @@ const UNREACHABLE_TIMEOUT_S: u32 = 0;
 /// The starts of the kinds of documents that the models read.
 const CONFIGURATION_KINDS: &[&str] = &[
     "dev:facts",
+    "dev:project",
     "ec2:",
     "edge:gateway",
     "elasticloadbalancing:",

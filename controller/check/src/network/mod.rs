@@ -109,7 +109,7 @@ pub(crate) fn cut_off_target_groups(account: &Account<'_>, workload: &Workload<'
         required::balancers::cut_off_groups(model, &Placement::of(model, workload)?)
     };
     // A network that can't be read allows no certain verdict.
-    find().unwrap_or_default()
+    find().ok().filter(|_| !account.is_being_deployed()).unwrap_or_default()
 }
 
 /// The ARNs of the listeners that no client is able to reach.

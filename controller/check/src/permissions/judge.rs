@@ -49,7 +49,7 @@ impl Problem {
 
 /// AWS's message, if the call is required and certainly denied.
 pub(super) fn certain_denial(account: &Account<'_>, call: &Call) -> Option<String> {
-    if call.actor.necessity != Necessity::Required {
+    if call.actor.necessity != Necessity::Required || account.is_being_deployed() {
         return None;
     }
     let objection = objections(account, call).into_iter().find(|objection| objection.problem.is_certain())?;

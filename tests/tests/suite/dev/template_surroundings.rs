@@ -114,3 +114,46 @@ async fn a_template_that_is_one_part_of_an_account_reaches_a_steady_service() ->
     assert!(failure.contains("DelaySeconds"), "{failure}");
     Ok(())
 }
+
+/// The tasks get no public address, and so need a NAT gateway for their image.
+const PRIVATE_TASKS: &str = "
+Parameters: {Subnet: {Type: 'AWS::EC2::Subnet::Id'}}
+Resources:
+  Vpc: {Type: AWS::EC2::VPC, Properties: {CidrBlock: 10.9.0.0/16}}
+  Isolated: {Type: AWS::EC2::Subnet, Properties: {VpcId: !Ref Vpc, CidrBlock: 10.9.0.0/24}}
+  Definition:
+    Type: AWS::ECS::TaskDefinition
+    Properties:
+      NetworkMode: awsvpc
+      RequiresCompatibilities: [FARGATE]
+      Cpu: 256
+      Memory: 512
+      ContainerDefinitions: [{Name: app, Image: nginx}]
+  Service:
+    Type: AWS::ECS::Service
+    Properties:
+      ServiceName: web
+      LaunchType: FARGATE
+      TaskDefinition: !Ref Definition
+      NetworkConfiguration: {AwsvpcConfiguration: {Subnets: [!Ref Subnet]}}
+";
+
+#[tokio::test(flavor = "multi_thread")]
+async fn tasks_fail_for_a_mistake_of_the_template_but_not_for_a_stand_in() -> Result<()> {
+    let mut cluster = Cluster::prepare(Options { controllers: 1, instances: 1, ..Options::default() }).await?;
+    let mut config: serde_json::Value = serde_json::from_slice(&fs::read(&cluster.controllers[0].config)?)?;
+    config["settings"]["like_aws"] = json!(true);
+    fs::write(&cluster.controllers[0].config, config.to_string())?;
+    cluster.begin().await?;
+    let folder = cluster.folder();
+    fs::write(folder.join("drydock.yaml"), "name: shop\ncloudformation: stack.yaml\n")?;
+    let dev = |template: &str| {
+        fs::write(folder.join("stack.yaml"), template)?;
+        Run::of(cluster.client(&["dev", "--once"]).current_dir(folder).env("HOME", folder))
+    };
+    dev(PRIVATE_TASKS)?.ok()?;
+    let ran = dev(&PRIVATE_TASKS.replace("[!Ref Subnet]", "[!Ref Isolated]"))?;
+    assert!(ran.code == 4 && ran.stderr.contains("the tasks of web fail: CannotPullContainerError"), "{ran:?}");
+    assert!(ran.stdout.contains("no-route"), "{ran:?}");
+    cluster.finish().await
+}

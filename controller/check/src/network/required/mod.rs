@@ -78,7 +78,9 @@ impl Requirement {
 
     pub(super) fn always_fails(&self, model: Model<'_, '_>) -> bool {
         let outcomes = self.outcomes(model);
-        !outcomes.is_empty() && outcomes.iter().all(|faults| faults.iter().any(Fault::always_blocks))
+        !outcomes.is_empty()
+            && outcomes.iter().all(|faults| faults.iter().any(Fault::always_blocks))
+            && !model.account.is_being_deployed()
     }
 
     fn report(&self, fault: Fault, faults: &mut Faults) {
