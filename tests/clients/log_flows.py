@@ -113,12 +113,15 @@ def documents_are_retried_and_failures_reach_the_bucket() -> None:
     threading.Thread(target=server.serve_forever, daemon=True).start()
     search = {
         "RoleARN": ROLE,
-        "ClusterEndpoint": f"http://127.0.0.1:{server.server_port}",
+        "DomainARN": "arn:aws:es:us-east-1:000000000000:domain/orders",
         "IndexName": "orders",
         "BufferingHints": AT_ONCE,
         "S3Configuration": bucket("search/"),
     }
-    firehose.create_delivery_stream(DeliveryStreamName="search", AmazonopensearchserviceDestinationConfiguration=search)
+    address = {"Key": "drydock:opensearch-url", "Value": f"http://127.0.0.1:{server.server_port}"}
+    firehose.create_delivery_stream(
+        DeliveryStreamName="search", AmazonopensearchserviceDestinationConfiguration=search, Tags=[address]
+    )
     firehose.put_record_batch(DeliveryStreamName="search", Records=[{"Data": b'{"order": 7}'}, {"Data": b"text"}])
     wait_for(lambda: [json.loads(line)["rawData"] for line in stored("search/").splitlines()], ["dGV4dA=="])
     assert bulk_requests == [[{"order": 7}], [{"order": 7}]], bulk_requests

@@ -57,8 +57,8 @@ def others():
     """One of each, in JSON and forms."""
     rds = Service("rds")
     database = rds.create_db_instance(
-        DBInstanceIdentifier="db", DBInstanceClass="db.t4g.micro", Engine="postgres", MasterUserPassword="s3cret",
-        AllocatedStorage=20)["DBInstance"]
+        DBInstanceIdentifier="db", DBInstanceClass="db.t4g.micro", Engine="postgres", AllocatedStorage=20,
+        MasterUserPassword="s3cret-s3cret")["DBInstance"]
     assert (database["Endpoint"]["Port"], database["DBInstanceStatus"]) == (5432, "available"), database
     boto3.client("rds", endpoint_url=next(ENDPOINTS), region_name="us-east-1").get_waiter("db_instance_available").wait(
         DBInstanceIdentifier="db")

@@ -498,10 +498,12 @@ fn entries_have_a_schema_that_every_controller_reads() {
     assert_eq!(state.next_schema(SCHEMA_FIRST_RELEASE), SCHEMA, "a new cluster begins with the newest");
     let entry = |schema| Envelope { schema, ..envelope(Command::NewEpoch) };
     state.apply(1, 5, &entry(SCHEMA_FIRST_RELEASE)).unwrap();
-    assert_eq!(state.next_schema(SCHEMA_FIRST_RELEASE), SCHEMA_FIRST_RELEASE);
+    assert!(state.needs_migration() && !State::default().needs_migration());
+    assert_eq!(state.next_schema(0), drydock_state::command::SCHEMA_RELEASED, "the first entry migrates it");
     assert_eq!(state.next_schema(SCHEMA), SCHEMA, "all have told that they read it");
     assert_eq!(snapshot_format(&state), 1, "the first release reads it");
     state.apply(2, 5, &entry(SCHEMA)).unwrap();
+    assert!(!state.needs_migration());
     assert_eq!(state.next_schema(SCHEMA_FIRST_RELEASE), SCHEMA, "there is no way back from what the log has");
     assert_eq!(snapshot_format(&state), FORMAT, "the first release says why it doesn't");
     assert_eq!(State::import(state.export()).unwrap().schema(), SCHEMA);

@@ -56,6 +56,8 @@ def in_web(*command):
 def deploy_with_file_system():
     efs = boto3.client("efs")
     system = efs.create_file_system()["FileSystemId"]
+    for subnet in boto3.client("ec2").describe_subnets()["Subnets"]:
+        efs.create_mount_target(FileSystemId=system, SubnetId=subnet["SubnetId"])
     root = {"Path": "/app", "CreationInfo": {"OwnerUid": 1001, "OwnerGid": 1001, "Permissions": "750"}}
     point = efs.create_access_point(FileSystemId=system, RootDirectory=root)["AccessPointId"]
     volume = {"fileSystemId": system, "transitEncryption": "ENABLED", "authorizationConfig": {"accessPointId": point}}

@@ -98,7 +98,7 @@ async fn presigned_urls_and_unusual_headers_work(member: &Member) -> Result<()> 
             200,
             "",
         ),
-        (&format!("GET {url}&v=3&fresh"), &[], 200, "x-amz-meta-who: Zo\u{eb}"),
+        (&format!("GET {url}&v=3&fresh"), &[], 200, "x-amz-meta-who: =?UTF-8?Q?Zo=C3=AB?="),
         (&format!("GET {url}"), &[], 200, "content-disposition: attachment; filename=r\u{e9}sum\u{e9}"),
         (&format!("GET {url}"), &["If-Modified-Since: yesterday"], 200, "x-amz-meta-a: b c"),
         (&format!("GET {url}&torrent"), &[], 400, "NotImplemented"),

@@ -50,6 +50,8 @@ impl Site {
         engine.need_image()?;
         let folder = TempDir::with_prefix_in("evidence-", stage::scratch())?;
         let flags = [
+            // The tasks must run in order to leave evidence, although their VPC has no way to a registry.
+            "--like-aws=false",
             "--controllers",
             controllers,
             "--runtime",

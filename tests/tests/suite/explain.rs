@@ -134,7 +134,8 @@ async fn a_deployment_says_what_it_waits_for_and_a_lost_agent_is_told() -> Resul
 /// What somebody wants to know whose deployment failed is the end of the very command that waited for it.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_wait_that_fails_says_why() -> Result<()> {
-    let cluster = Cluster::start(Options { instances: 1, ..Options::default() }).await?;
+    // On a busy machine, the report of an exit can take longer than the usual time until a task counts as healthy.
+    let cluster = Cluster::start(Options { instances: 1, healthy_after_ms: 40_000, ..Options::default() }).await?;
     let ecs = Ecs { apis: cluster.apis()? };
     let crash =
         json!({"drydock.sim/run-for-ms": "50", "drydock.sim/exit-code": "127", "drydock.sim/log-every-ms": "20"});

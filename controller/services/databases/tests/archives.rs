@@ -92,7 +92,7 @@ fn a_snapshot_of_an_earlier_agent_is_uploaded_after_the_upgrade() {
     site.shop("CreateDBSnapshot", snapshot()).unwrap();
     assert_eq!(site.settle(), ["snapshot"]);
     let listed = site.ask("rds:ListDatabases", json!({})).unwrap();
-    assert!(text(&listed, "/unreplicatedSnapshots/0/problem").contains("earlier release"));
+    assert!(text(&listed, "/unreplicatedSnapshots/0/problem").contains("stay on this machine"));
     site.upgrade_agents();
     assert_eq!(site.snapshots(), ["first available"]);
     assert_eq!(site.settle()[0], "upload");

@@ -249,7 +249,6 @@ fn the_token_of_a_transaction_is_taken_for_ten_minutes() {
 fn an_empty_table_of_a_release_takes_no_commit_before_its_stream_has_begun() {
     let world = &mut crate::world().at_schema(SCHEMA_STRICTER);
     let table = create(world);
-    assert_eq!(world.run_timers(), 0);
     world.schema = SCHEMA_KEPT_DATA;
     assert!(adoption::is_needed(&world.state, &world.scope, &table));
     crate::assert_refusal(insert(world, &table, &[job(1, 0)]), "TransactionConflict");

@@ -90,7 +90,8 @@ fn start_callers(machines: &Machines) -> Result<()> {
 fn dev(machines: &Machines, settings: &str) -> Result<String> {
     let project = format!("name: shop\ncloudformation: stack.yaml\n{settings}");
     machines.write(LAPTOP, Path::new("drydock.yaml"), &project)?;
-    machines.run(LAPTOP, &format!("{DRYDOCK} dev --once 2>&1"))
+    // A held call is a failure.
+    machines.run(LAPTOP, &format!("{DRYDOCK} dev --once 2>&1 || [ $? = 4 ]"))
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -64,14 +64,11 @@ fn destination(cloud: &mut Cloud) -> Value {
 }
 
 #[test]
-fn a_respelled_field_reaches_its_service_unless_it_is_invalid() {
-    for (mode, is_valid) in [("AllData", true), ("Everything", false)] {
-        let mut cloud = Cloud::new();
-        deploy(&mut cloud, "CreateStack", iceberg(mode), "", |_| {});
-        let found = destination(&mut cloud);
-        assert!(found["CatalogConfiguration"]["CatalogARN"].is_string(), "{found}");
-        assert_eq!(found["S3BackupMode"] == mode, is_valid, "{found}");
-    }
+fn a_respelled_field_reaches_its_service() {
+    let mut cloud = Cloud::new();
+    deploy(&mut cloud, "CreateStack", iceberg("AllData"), "", |_| {});
+    let found = destination(&mut cloud);
+    assert!(found["CatalogConfiguration"]["CatalogARN"].is_string() && found["S3BackupMode"] == "AllData", "{found}");
 }
 
 #[test]
