@@ -140,7 +140,6 @@ async fn ask(options: &Options, command: Command) -> Result<(), Failure> {
         login::await_first_start(options.endpoint.as_deref()).await?;
     }
     let context = context(&options, Client::of(&options).await?);
-    drydock_commands::controller::check_region(&context).await?;
     let Located { context, hint } = locate(context, command.subject()).await?;
     carry_out(context, command).await.map_err(|failure| failure.elsewhere(hint))
 }

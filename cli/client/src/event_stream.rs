@@ -18,7 +18,7 @@ pub const RECONNECT_PATIENCE: Duration = Duration::from_secs(60);
 pub const REOPEN_PAUSE: Duration = Duration::from_millis(200);
 
 /// Without --follow: after this long without an event there is none left. What is kept is in the controller's memory and
-/// comes at once; only one of the first release doesn't say that this was all.
+/// comes at once.
 pub const SILENCE: Duration = Duration::from_secs(1);
 
 /// A kind of event, by EventBridge's `detail-type`.

@@ -161,8 +161,6 @@ pub fn table(controllers: &[Controller]) -> Table {
             controller.name.clone(),
             match controller.reachable {
                 true => role,
-                // The first release tells of none that it votes.
-                false if controllers.iter().all(|one| !one.votes) => "unreachable".to_owned(),
                 false => format!("unreachable {}", if controller.votes { "voter" } else { "learner" }),
             },
             controller.api_address.clone(),
@@ -178,19 +176,4 @@ pub fn table(controllers: &[Controller]) -> Table {
         ]);
     }
     table
-}
-
-/// With `--region`: a controller of the first release would take no notice of it, and act in its own.
-///
-/// # Errors
-/// There is such a controller, or none answers.
-pub async fn check_region(context: &Context) -> Result<(), Failure> {
-    let Some(region) = context.client.region() else { return Ok(()) };
-    let status = status(context).await?;
-    match status.controllers.iter().find(|one| one.version.starts_with("0.1.") && region != status.region) {
-        Some(old) => {
-            Err(Failure::Partly(format!("--region needs this release on all controllers: upgrade {}", old.name)))
-        }
-        None => Ok(()),
-    }
 }

@@ -104,6 +104,12 @@ impl Opening {
     }
 }
 
+/// Whether a cluster was founded before the settings that every new cluster turns on. If any of them is on, the others are off by choice.
+#[must_use]
+pub fn predates_defaults(settings: &Settings) -> bool {
+    !settings.aws_endpoint_in_tasks && !settings.enforce_egress_rules && settings.managed_engines == Engines::Record
+}
+
 /// The defaults with what is given; `None` where that is nothing.
 fn settings(defaults: Settings, given: Given) -> Option<Settings> {
     let waits_divisor = if given.fast { FAST_DIVISOR } else { defaults.waits_divisor };
@@ -171,6 +177,17 @@ mod tests {
         let wanted = Settings { instances_a_cluster: 9, ..Settings::default() };
         assert_eq!(Opening::new(&state, given).left, [Command::PutSettings(wanted), Command::NewEpoch]);
         assert_eq!(Opening::new(&state, Given { quotas: Quotas::default(), ..given }).left, [Command::NewEpoch]);
+    }
+
+    #[test]
+    fn a_cluster_that_has_chosen_to_record_its_databases_keeps_that() {
+        let oldest = Settings::default();
+        assert!(super::predates_defaults(&oldest));
+        assert!(!super::predates_defaults(&Settings {
+            aws_endpoint_in_tasks: true,
+            enforce_egress_rules: true,
+            ..oldest
+        }));
     }
 
     #[test]

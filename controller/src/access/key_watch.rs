@@ -20,15 +20,15 @@ pub(crate) struct KeyWatch {
 }
 
 /// What a controller tells of its keys.
-pub(crate) fn told_by(told: &PeerReport) -> (u64, Option<Vec<String>>) {
-    (told.answer.id, told.answer.secrets_keys.as_ref().map(|keys| keys.ids.clone()))
+pub(crate) fn told_by(told: &PeerReport) -> (u64, Vec<String>) {
+    (told.answer.id, told.answer.secrets_keys.as_ref().map_or_default(|keys| keys.ids.clone()))
 }
 
 impl Core {
     /// Its own keys, and those that the others have told of.
     pub(crate) fn keys_of_all(&self, others: &[PeerReport]) -> Keys {
         let mut keys = Keys::default();
-        others.iter().map(told_by).chain([(self.me, Some(self.vault.ids()))]).for_each(|(id, ids)| keys.tell(id, ids));
+        others.iter().map(told_by).chain([(self.me, self.vault.ids())]).for_each(|(id, ids)| keys.tell(id, ids));
         keys
     }
 }
@@ -51,7 +51,7 @@ async fn obtain(core: &Core, told: &[PeerReport]) -> Result<(), String> {
     if core.keys.is_given || !is_lacking() {
         return Ok(());
     }
-    let has_keys = |(id, keys): (u64, Option<Vec<String>>)| keys.is_some_and(|keys| !keys.is_empty()).then_some(id);
+    let has_keys = |(id, keys): (u64, Vec<String>)| (!keys.is_empty()).then_some(id);
     let holders: Vec<u64> = told.iter().map(told_by).filter_map(has_keys).collect();
     for holder in &holders {
         if is_lacking()

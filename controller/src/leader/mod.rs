@@ -22,7 +22,7 @@ use drydock_controller_hooks::host::answers::Proposed;
 use drydock_controller_hooks::host::errors::ApiError;
 use drydock_controller_hooks::host::leadership::Leadership;
 use drydock_leader::checkpoints::Checkpoints;
-use drydock_leader::opening::{Given, Opening, Quotas};
+use drydock_leader::opening::{self, Given, Opening, Quotas};
 use drydock_leader::reconciler::Reconciler;
 use drydock_leader::{Fate, Moment, Proposal, Sight};
 use drydock_model::managed::Engines;
@@ -168,7 +168,8 @@ impl Scope {
         begin(core, &leader, Merging);
         begin(core, &leader, Checkpoints::new(leader.now()));
         leader.spawn(drains::watch(Arc::clone(core), term));
-        leader.spawn(follow_new_settings(Arc::clone(core), Arc::clone(&leader), given));
+        let lacks_defaults = version.state.epoch() > 0 && opening::predates_defaults(version.state.settings());
+        leader.spawn(follow_new_settings(Arc::clone(core), Arc::clone(&leader), given, lacks_defaults));
         leader.spawn(timers::run(Arc::clone(core), term));
         leader.spawn(lead_services(Arc::clone(core)));
         leader.spawn(crate::blobs::audit::promote_learners(Arc::clone(core)));
@@ -199,19 +200,18 @@ async fn lead_services(core: Arc<Core>) {
     .await;
 }
 
-/// The end of an upgrade brings the settings that older members wouldn't keep, and today's defaults for those that nobody has chosen.
-async fn follow_new_settings(core: Arc<Core>, leader: Arc<Leader>, given: Given) {
-    if !core.can_go_back() {
+/// The end of an upgrade brings the settings that the previous release wouldn't keep, and today's defaults to a cluster that predates them.
+async fn follow_new_settings(core: Arc<Core>, leader: Arc<Leader>, mut given: Given, lacks_defaults: bool) {
+    if !core.can_go_back() && !lacks_defaults {
         return;
     }
     // The sender lives as long as the core.
     drop(core.view.subscribe().wait_for(|_| !core.can_go_back()).await);
-    let given = Given {
-        aws_endpoint_in_tasks: core.settings.aws_endpoint_in_tasks.or(Some(true)),
-        enforce_egress_rules: given.enforce_egress_rules.or(Some(true)),
-        managed_engines: given.managed_engines.or(Some(Engines::Auto)),
-        ..given
-    };
+    if lacks_defaults {
+        given.aws_endpoint_in_tasks = core.settings.aws_endpoint_in_tasks.or(Some(true));
+        given.enforce_egress_rules = given.enforce_egress_rules.or(Some(true));
+        given.managed_engines = given.managed_engines.or(Some(Engines::Auto));
+    }
     begin(&core, &leader, Opening::new(&core.view.now().state, given));
 }
 

@@ -90,7 +90,7 @@ impl Controller {
         self.known.keys = Keys::default();
         let all = told.into_iter().filter(|(id, _)| votes(*id)).chain([(self.id, self.keys())]);
         let all: Vec<_> = all.collect();
-        all.into_iter().for_each(|(id, keys)| self.known.keys.tell(id, Some(keys)));
+        all.into_iter().for_each(|(id, keys)| self.known.keys.tell(id, keys));
         let may_encrypt = self.known.keys.may_encrypt(self.id, self.members.voters().count());
         self.known.may_encrypt = may_encrypt.or(self.known.may_encrypt);
         if let Some(better) = self.known.keys.better(self.id, answering.into_iter())

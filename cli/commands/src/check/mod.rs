@@ -318,6 +318,11 @@ async fn check(context: &Context, arguments: &Arguments) -> Result<(), Failure> 
         dismissals: arguments.dismiss.clone(),
     };
     let response = ask(&context.client, request).await?;
+    if response.coverage.is_none() {
+        return Err(Failure::Other(
+            "the controller is too old to say what it has judged: upgrade the cluster".to_owned(),
+        ));
+    }
     report(arguments, response, None, &context.screen)
 }
 

@@ -16,6 +16,10 @@ use crate::check::{Gate, painted};
 /// The time between two looks at a stack that is being deployed.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 
+fn id(finding: &Finding) -> (&str, Option<&str>) {
+    (&finding.name, finding.resource.as_ref().map(|resource| resource.id.as_str()))
+}
+
 async fn ask(stack: &Wanted, gate: &Gate, allow_stale: bool) -> Result<Vec<Finding>, Failure> {
     let client = &stack.context.client;
     // Another region may have a stack of the same name.
@@ -34,13 +38,18 @@ async fn ask(stack: &Wanted, gate: &Gate, allow_stale: bool) -> Result<Vec<Findi
 }
 
 /// Keeps the latest failures during a deployment, because a rollback removes their resources. Predictions about AWS aren't kept,
-/// because the stack is still incomplete.
+/// because the stack is still incomplete. A failure is named at once, because a service that can't start keeps its stack waiting for hours.
 pub(super) async fn watch(stack: &Wanted, gate: &Gate, failures: &mut Vec<Finding>) -> Infallible {
     loop {
         tokio::time::sleep(LOOK_EVERY).await;
         // The check at the end reports any error.
         let Ok(mut findings) = ask(stack, gate, true).await else { continue };
         findings.retain(|finding| finding.verdict() == Verdict::FailingHere);
+        for finding in findings.iter().filter(|finding| failures.iter().all(|known| id(known) != id(finding))) {
+            let mut shown = finding.clone();
+            secrets::mask().hide_in_finding(&mut shown);
+            stack.context.screen.note(&lines(&[shown], Detail::Brief).join("\n"));
+        }
         if !findings.is_empty() {
             *failures = findings;
         }
@@ -54,7 +63,6 @@ pub(super) async fn conclude(
     gate: &Gate,
     mut earlier: Vec<Finding>,
 ) -> Result<(), Failure> {
-    let id = |finding: &Finding| (finding.name.clone(), finding.resource.as_ref().map(|resource| resource.id.clone()));
     let mut findings: Vec<Finding> = Vec::new();
     for stack in stacks {
         match ask(stack, gate, false).await {

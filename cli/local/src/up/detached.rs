@@ -64,6 +64,9 @@ pub(super) async fn launch(
     let mut reader = BufReader::new(File::open(&log).map_err(log_failure())?);
     if is_running(&folder, reader.get_ref()).await? {
         transcript.already_running(arguments);
+        if !super::upgrade::is_upgraded(&folder) {
+            transcript.print("note: the cluster isn't upgraded to this release. Its next start upgrades it.");
+        }
         return Ok(());
     }
     supervise::cut_log(&log);

@@ -162,9 +162,9 @@ pub struct Arguments {
     #[arg(long)]
     strict: bool,
     /// Whether networks and permissions fail as they would on AWS, and new tasks and databases get the restrictions of Fargate and RDS.
-    /// With `false`, this run only reports such mistakes.
-    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", default_value_t = true, action = clap::ArgAction::Set)]
-    like_aws: bool,
+    /// With `false`, this run only reports such mistakes [default: `like_aws` in the project's drydock.yaml, or true].
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    like_aws: Option<bool>,
     /// For this run, lets every CloudFormation stack have placeholders for the resources whose types Drydock doesn't support.
     #[arg(long)]
     skip_unsupported: bool,
@@ -223,7 +223,7 @@ impl Arguments {
                 std::path::absolute(folder).map_err(Failure::system(format!("can't find {}", folder.display())))?;
             children.s3_folder = Some(whole);
         }
-        children.like_aws = self.like_aws;
+        children.like_aws = self.like_aws.unwrap_or(true);
         children.skip_unsupported = self.skip_unsupported;
         children.engines = self.engines.clone();
         children.otlp_endpoint.clone_from(&self.traces.otlp_endpoint);

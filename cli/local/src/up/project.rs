@@ -6,11 +6,12 @@ use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 use drydock_client::failure::Failure;
 use drydock_client::local_cluster;
 use drydock_client::options::{Options, named};
+use drydock_project::project;
 
 use super::Arguments;
 use super::container::images;
-use crate::projects;
 use crate::projects::registry::{OwnCluster, Registry};
+use crate::projects::{self, Place};
 
 /// The command line, as far as it can lead to `drydock up`.
 #[derive(Parser)]
@@ -41,6 +42,11 @@ pub(super) async fn complete(arguments: Arguments, words: &mut Vec<OsString>) ->
     let Some(cluster) = find(&arguments).await? else { return Ok(arguments) };
     if arguments.data_dir.is_none() {
         words.extend(["--data-dir".into(), cluster.data_dir()?.into()]);
+        if arguments.like_aws.is_none()
+            && let Place::Started { root, .. } = Place::here(&Registry::read()?)?
+        {
+            words.extend(project::like_aws(&root)?.map(|chosen| format!("--like-aws={chosen}").into()));
+        }
     }
     let is_new = cluster.is_new()?;
     // The three instances stay, because EC2 services need them for their zones and their fixed host ports.

@@ -28,7 +28,7 @@ fn copy_in(folder: &Path) -> PathBuf {
     folder.join(format!("{COPY_PREFIX}{SCHEMA}"))
 }
 
-fn is_upgraded(folder: &Path) -> bool {
+pub(super) fn is_upgraded(folder: &Path) -> bool {
     let stored = fs::read_to_string(folder.join(SCHEMA_FILE));
     stored.is_ok_and(|text| text.trim().parse().is_ok_and(|schema: u32| schema >= SCHEMA))
 }
@@ -47,7 +47,7 @@ pub(super) fn keep_copy(folder: &Path, layout: &Layout, console: &Console) -> Re
     let names = layout.controllers.iter().map(|place| place.name.as_str()).chain([LAYOUT_FILE, SECRETS_KEY]);
     copy_entries(folder, names, &copy)
         .map_err(Failure::system(format!("nothing was upgraded, because {} can't be written", copy.display())))?;
-    console.line(&format!("upgrading; the controllers' earlier data is kept in {}", copy.display()));
+    console.line(&format!("note: upgrading; the controllers' earlier data is kept in {}", copy.display()));
     Ok(())
 }
 

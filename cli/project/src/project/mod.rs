@@ -60,6 +60,17 @@ pub fn read(file: Option<&Path>) -> Result<Plan, Failure> {
     Ok(plan)
 }
 
+/// The key `like_aws` of a folder's project file, without reading the stack's files.
+///
+/// # Errors
+/// The project file is wrong.
+pub fn like_aws(folder: &Path) -> Result<Option<bool>, Failure> {
+    let Some(file) = first_file(folder, &FILE_NAMES) else { return Ok(None) };
+    let (name, text) = read_text(&file)?;
+    let loaded = from_tree::<shape::Project>(&name, &text, |text, _| short_forms::parse(text, &user_shell))?;
+    Ok(loaded.request.like_aws())
+}
+
 fn read_file(path: &Path) -> Result<Plan, Failure> {
     let Some(file_name) = path.file_name().filter(|_| path.is_file()) else {
         return Err(Failure::Usage(format!("there is no file {}", path.display())));

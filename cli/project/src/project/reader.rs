@@ -34,6 +34,7 @@ impl Reader<'_> {
             return Err(self.wrong("name", &format!("{rule}; try {}", valid_name(name))));
         }
         let mut plan = self.new_plan(project.name.clone());
+        plan.like_aws = project.like_aws();
         plan.account = self.account(project.account, project.region, project.values)?;
         let only = shape::Entry {
             name: project.name,
@@ -45,7 +46,6 @@ impl Reader<'_> {
             ecs: project.ecs,
         };
         self.add_stacks(&mut plan, only, project.stacks)?;
-        plan.like_aws = project.like_aws.map(|switch| switch != shape::Switch::False);
         plan.outside = self.outside(&project.outside)?;
         plan.outside.policy.local_users = self.users(project.users)?;
         if self.purpose == Purpose::Check {

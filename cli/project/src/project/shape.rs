@@ -27,6 +27,12 @@ pub(super) struct Project {
     pub users: BTreeMap<String, BTreeMap<String, serde_json::Value>>,
 }
 
+impl Project {
+    pub(super) fn like_aws(&self) -> Option<bool> {
+        self.like_aws.as_ref().map(|switch| *switch != Switch::False)
+    }
+}
+
 /// An item of `stacks`. The project repeats these fields, because a flattened struct would hide misspelled keys.
 #[derive(Default, Deserialize)]
 #[serde(default)]

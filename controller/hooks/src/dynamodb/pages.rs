@@ -97,7 +97,7 @@ mod tests {
         for (operation, mut request, expected) in [
             ("Scan", json!({ "TableName": "orders" }), [943, 557]),
             ("Query", query, [943, 557]),
-            ("ExecuteStatement", statement, [937, 563]),
+            ("ExecuteStatement", statement, [941, 559]),
         ] {
             assert_eq!(pages(&exact, operation, request.clone()), [256], "{operation}");
             assert_eq!(pages(&large, operation, request.clone()), expected, "{operation}");

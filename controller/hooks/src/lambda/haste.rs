@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use drydock_kit::{AwsError, Query, Scope};
 use drydock_lambda::transitions;
+use drydock_requests::Response;
 use tokio::time::Instant;
 
 use crate::Host;
@@ -23,6 +24,10 @@ struct Change {
 #[derive(Debug, Default)]
 pub(super) struct UnreadChanges(Mutex<BTreeMap<String, Change>>);
 
+fn is_change(operation: &str) -> bool {
+    matches!(operation, "CreateFunction" | "UpdateFunctionCode" | "UpdateFunctionConfiguration")
+}
+
 impl UnreadChanges {
     fn recent(&self) -> MutexGuard<'_, BTreeMap<String, Change>> {
         let mut changes = self.0.lock().unwrap_or_else(PoisonError::into_inner);
@@ -36,13 +41,21 @@ impl UnreadChanges {
     pub(super) fn follow(&self, scope: &Scope, operation: &str, function: &str) {
         let Some(arn) = transitions::function_arn(scope, function) else { return };
         match operation {
-            "CreateFunction" | "UpdateFunctionCode" | "UpdateFunctionConfiguration" => {
+            _ if is_change(operation) => {
                 self.recent().insert(arn, Change { at: Instant::now(), is_creation: operation == "CreateFunction" });
             }
             "GetFunction" | "GetFunctionConfiguration" | "DeleteFunction" => {
                 self.recent().remove(&arn);
             }
             _ => {}
+        }
+    }
+
+    /// Lets the response of a change say that the client must wait, as AWS's does.
+    pub(super) fn announce(&self, scope: &Scope, operation: &str, function: &str, response: &mut Response) {
+        let change = transitions::function_arn(scope, function).and_then(|arn| self.recent().get(&arn).copied());
+        if let Some((change, configuration)) = change.filter(|_| is_change(operation)).zip(response.message_mut()) {
+            transitions::show(configuration, change.is_creation);
         }
     }
 

@@ -68,12 +68,13 @@ impl Hooks for Functions {
         let written = async {
             let kept = stored?;
             self.unread_changes.check(host, scope, &operation, function)?;
-            let answer = Box::pin(write(host, request, client)).await?;
+            let mut answer = Box::pin(write(host, request, client)).await?;
             if let Some(kept) = kept {
                 host.confirm_blob(kept).await.map_err(|error| code::unstored(&error))?;
             }
             if fields["DryRun"] != true {
                 self.unread_changes.follow(scope, &operation, function);
+                self.unread_changes.announce(scope, &operation, function, &mut answer.response);
             }
             Ok::<_, ApiError>(answer)
         };

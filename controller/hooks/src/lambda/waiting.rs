@@ -34,7 +34,7 @@ pub(super) const GROW: &str = "GrowFunction";
 /// The function's tag with the time that a simulated invocation takes.
 const SIMULATED_DELAY: &str = "drydock.sim/http-delay-ms";
 const NO_HOST: &str = "No container instance can run the function. The function needs an agent that takes Fargate tasks, has \
-                       enough memory, and is in the zone of one of its subnets. Layers need an agent of release 0.4.0 or later.";
+                       enough memory, and is in the zone of one of its subnets.";
 
 /// Values that exist while an invocation holds them. The number of holders is the reference count.
 #[derive(Debug, Default)]

@@ -20,8 +20,8 @@ use super::fleet::Fleet;
 use super::is_in_host_mode;
 use super::pool::Pool;
 
-/// What a service with load balancers asks of instances. Agents of the first release check no targets, and don't say so: a task there would
-/// never be known to be healthy.
+/// What a service with load balancers asks of instances. An instance without an agent checks no targets, so a task there would never be
+/// known to be healthy.
 pub(super) const CHECKS_TARGETS: &str = "attribute:drydock.capability.load-balancing exists";
 
 /// What a task asks.

@@ -45,21 +45,22 @@ impl LambdaVersion {
         let revision_id = Some(self.revision(now).to_owned());
         let is_creation = self.transition_at(now).map(|transition| transition.is_creation);
         let mut shown = FunctionConfiguration { revision_id, ..self.described(name) };
-        match is_creation {
-            Some(true) => {
-                shown.set_state(State::Pending);
-                shown.set_state_reason_code(StateReasonCode::Creating);
-                shown.state_reason = Some(REASON.to_owned());
-                shown.last_update_status = None;
-            }
-            Some(false) => {
-                shown.set_last_update_status(LastUpdateStatus::InProgress);
-                shown.set_last_update_status_reason_code(LastUpdateStatusReasonCode::Creating);
-                shown.last_update_status_reason = Some(REASON.to_owned());
-            }
-            None => {}
-        }
+        is_creation.into_iter().for_each(|is_creation| show(&mut shown, is_creation));
         shown
+    }
+}
+
+/// Shows that a function is being created or updated.
+pub fn show(shown: &mut FunctionConfiguration, is_creation: bool) {
+    if is_creation {
+        shown.set_state(State::Pending);
+        shown.set_state_reason_code(StateReasonCode::Creating);
+        shown.state_reason = Some(REASON.to_owned());
+        shown.last_update_status = None;
+    } else {
+        shown.set_last_update_status(LastUpdateStatus::InProgress);
+        shown.set_last_update_status_reason_code(LastUpdateStatusReasonCode::Creating);
+        shown.last_update_status_reason = Some(REASON.to_owned());
     }
 }
 

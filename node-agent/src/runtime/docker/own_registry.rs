@@ -156,9 +156,8 @@ async fn ask(
     }
 }
 
-/// The first release has no registry, and says so.
 fn is_passing(status: &Status) -> bool {
-    !matches!(status.code(), Code::NotFound | Code::FailedPrecondition | Code::Unimplemented)
+    !matches!(status.code(), Code::NotFound | Code::FailedPrecondition)
 }
 
 /// Gives an image to Docker, unless that has it; returns its digest.
