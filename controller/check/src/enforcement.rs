@@ -152,6 +152,7 @@ impl Verdicts {
     }
 
     /// The targets that refuse a topic, a rule, a queue or a target group with this ARN, or an API with this id.
+    /// The source of a function's URL is that function.
     pub fn denials(&mut self, state: &State, scope: &Scope, source: &str) -> Option<&Denials> {
         let scope_id = state.scope_id(scope).filter(|_| self.follow(state))?;
         let by_source = self.denials_by_source.entry(scope_id).or_insert_with(|| {

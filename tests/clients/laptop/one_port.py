@@ -1,5 +1,6 @@
 """Uses a cluster in a container from the machine, from a sibling and from tasks. The argument is the container's network."""
 
+import functools
 import io
 import json
 import pathlib
@@ -127,6 +128,11 @@ def a_function_answers_at_its_url_and_behind_an_api():
     )["FunctionArn"]
     url = functions.create_function_url_config(FunctionName="hello", AuthType="NONE")["FunctionUrl"]
     api = boto3.client("apigatewayv2").create_api(Name="hello", ProtocolType="HTTP", Target=arn)["ApiEndpoint"]
+    assert until(lambda: status(url) == 403)
+    assert status(api) == 500
+    allow = functools.partial(functions.add_permission, FunctionName="hello")
+    allow(StatementId="api", Action="lambda:InvokeFunction", Principal="apigateway.amazonaws.com")
+    allow(StatementId="url", Action="lambda:InvokeFunctionUrl", Principal="*", FunctionUrlAuthType="NONE")
     assert until(lambda: curl(url)) == curl(api) == in_web(*WGET, api) == "function"
 
 

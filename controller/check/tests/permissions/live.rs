@@ -48,6 +48,7 @@ fn a_delivery_is_denied_only_if_all_of_its_routes_are() {
         ("functions", "sqs:ReceiveMessage -> sqs:Other", &["function:work"]),
         ("functions", "${Http}/*/* -> ${Http}/*/GET/*", &[]),
         ("functions", "${Http}/*/* -> other/*", &["function:work"]),
+        ("functions", "FunctionUrlAuthType: NONE -> FunctionUrlAuthType: AWS_IAM", &["function:work"]),
     ] {
         let denied = permissions::denied_deliveries(&variant(name, changes).account());
         assert_eq!(denied.len(), expected.len(), "{changes}: {denied:?}");

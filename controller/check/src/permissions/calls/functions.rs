@@ -111,11 +111,10 @@ pub(super) fn of_functions(account: &Account<'_>, calls: &mut Vec<Call>) -> Resu
 
         let urls: Vec<Url> = account.list("lambda:ListFunctionUrlConfigs", request, "FunctionUrlConfigs")?;
         for url in urls.iter().filter(|url| url.auth_type == "NONE") {
-            let call = Actor::new(account, &owner, Caller::Anonymous).calls(
-                &URL,
-                "lambda:InvokeFunctionUrl",
-                &url.function_arn,
-            );
+            // A URL has no ARN of its own.
+            let function = &url.function_arn;
+            let client = Actor::new(account, &owner, Caller::Anonymous).delivering(function, function, "");
+            let call = client.calls(&URL, "lambda:InvokeFunctionUrl", function);
             calls.push(call.with_key("lambda:FunctionUrlAuthType", "NONE"));
         }
     }
