@@ -143,6 +143,7 @@ impl Schema {
                     .map_err(|_| Misfit::new(Expected::Boolean)),
                 other => match other.strip_prefix('#').and_then(|name| self.definitions.get(name)) {
                     Some(shape) => self.to_shape(shape, value),
+                    None if value.get("Statement").is_some() => Ok(with_numbers_as_text(value)),
                     None => Ok(value.clone()),
                 },
             },
@@ -220,6 +221,20 @@ impl Schema {
             }
             _ => {}
         }
+    }
+}
+
+/// CloudFormation passes a policy's numbers on as text, so an account's id or a `Sid` needs no quotes. A condition takes both forms.
+fn with_numbers_as_text(policy: &Value) -> Value {
+    let field = |(name, value): (&String, &Value)| {
+        (name.clone(), if name == "Condition" { value.clone() } else { with_numbers_as_text(value) })
+    };
+    match policy {
+        _ if function(policy).is_some() => policy.clone(),
+        Value::Number(number) => number.to_string().into(),
+        Value::Array(list) => list.iter().map(with_numbers_as_text).collect(),
+        Value::Object(fields) => Value::Object(fields.iter().map(field).collect()),
+        _ => policy.clone(),
     }
 }
 

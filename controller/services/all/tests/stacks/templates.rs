@@ -183,6 +183,26 @@ fn every_type_has_a_schema_and_a_resource_in_the_template_of_all_types() {
 }
 
 #[test]
+fn the_numbers_of_a_policy_need_no_quotes() {
+    let template = "
+Mappings: { Accounts: { Logs: { Id: 111122223333 } } }
+Resources:
+  Role:
+    Type: AWS::IAM::Role
+    Properties:
+      RoleName: reader
+      AssumeRolePolicyDocument:
+        Statement:
+          - { Sid: 1, Effect: Allow, Action: sts:AssumeRole, Principal: { AWS: [!FindInMap [Accounts, Logs, Id], 444455556666] } }
+";
+    let mut cloud = Cloud::new();
+    let stack = cloud.run("CreateStack", Cloud::request("s", template, &[]));
+    assert_eq!(stack["StackStatus"], "CREATE_COMPLETE", "{:?}", cloud.events(&stack["StackId"]));
+    let role = drydock_world::done(&mut cloud.world, "iam:GetRole", json!({ "RoleName": "reader" })).to_string();
+    assert!(role.contains("111122223333") && role.contains("444455556666"), "{role}");
+}
+
+#[test]
 fn the_manual_lists_exactly_the_types_that_exist() {
     let rows = include_str!("../../../../../docs/guides/cloudformation.md")
         .lines()
