@@ -54,14 +54,17 @@ def test_what_the_test_has_created_is_kept(drydock: Cluster, described: Path, ca
     drydock.client("s3").create_bucket(Bucket="shop-config")
     drydock.client("s3").put_object(Bucket="shop-config", Key="api.env", Body=b"A=b")
     efs = drydock.client("efs")
-    point = efs.create_access_point(FileSystemId=efs.create_file_system()["FileSystemId"])
+    system = efs.create_file_system()["FileSystemId"]
+    subnets = [subnet["SubnetId"] for subnet in drydock.client("ec2").describe_subnets()["Subnets"]]
+    for subnet in subnets:
+        efs.create_mount_target(FileSystemId=system, SubnetId=subnet)
+    point = efs.create_access_point(FileSystemId=system)
     volume["efsVolumeConfiguration"]["authorizationConfig"]["accessPointId"] = point["AccessPointId"]
 
     cloud_map, elb = drydock.client("servicediscovery"), drydock.client("elbv2")
     cloud_map.create_http_namespace(Name="shop")
     [namespace] = cloud_map.list_namespaces()["Namespaces"]
     registry = cloud_map.create_service(Name="api", NamespaceId=namespace["Id"])["Service"]["Arn"]
-    subnets = [subnet["SubnetId"] for subnet in drydock.client("ec2").describe_subnets()["Subnets"]]
     [balancer] = elb.create_load_balancer(Name="shop", Subnets=subnets)["LoadBalancers"]
     made = elb.create_target_group(Name="api", Protocol="HTTP", Port=8080, TargetType="ip", VpcId=balancer["VpcId"])
     group = made["TargetGroups"][0]["TargetGroupArn"]
@@ -70,7 +73,7 @@ def test_what_the_test_has_created_is_kept(drydock: Cluster, described: Path, ca
     service = {
         "serviceName": "api",
         "launchType": "FARGATE",
-        "networkConfiguration": {"awsvpcConfiguration": {"subnets": subnets}},
+        "networkConfiguration": {"awsvpcConfiguration": {"subnets": subnets, "assignPublicIp": "ENABLED"}},
         "loadBalancers": [{"targetGroupArn": group, "containerName": "api", "containerPort": 8080}],
         "serviceRegistries": [{"registryArn": registry}],
         "serviceConnectConfiguration": {"enabled": True, "namespace": "shop"},

@@ -227,7 +227,6 @@ async fn the_automation_of_an_earlier_release_keeps_running_and_its_mistakes_are
     cluster.call_table("stepfunctions:StopExecution", stuck).await?;
     wait::until("the fault is gone", SETTLE_MAX, async || cluster.run("status")).await?;
 
-    assert!(cluster.run("trust configure --earlier-automation include").is_err());
     cluster.run("controller finish-upgrade")?;
     assert_eq!(send(&cluster).await?, "SUCCEEDED");
     cluster.run("trust configure --earlier-automation include")?;

@@ -140,6 +140,7 @@ async fn a_page_shows_public_objects_and_only_a_local_page_shows_presigned_ones(
     let member = &cluster.controllers[0];
     let statement = json!({ "Effect": "Allow", "Principal": "*", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::shop/public/*" });
     expect(member, ("PUT /shop", &[], ""), 200, "").await?;
+    expect(member, ("DELETE /shop?publicAccessBlock", &[], ""), 204, "").await?;
     expect(member, ("PUT /shop?policy", &[], &json!({ "Statement": [statement] }).to_string()), 204, "").await?;
     for folder in ["public", "private"] {
         for (name, kind, content) in OBJECTS {

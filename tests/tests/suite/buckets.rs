@@ -254,7 +254,7 @@ async fn checksums_of_multipart_uploads_are_verified(member: &Member) -> Result<
         expect(member, (&complete, &[], &parts("AAAAAA==")), 400, "InvalidPart").await?;
         expect(member, (&complete, &["X-Amz-Checksum-Crc32: AAAAAA=="], &right), 400, "BadDigest").await?;
         for _ in 0..2 {
-            expect(member, (&complete, &[&said], &right), 200, &format!("<ChecksumCRC32>{whole}<")).await?;
+            expect(member, (&complete, &[&said, method[1]], &right), 200, &format!("<ChecksumCRC32>{whole}<")).await?;
         }
         expect(member, ("GET /shop/m", &["X-Amz-Checksum-Mode: ENABLED"], ""), 200, &format!("crc32: {whole}")).await?;
         expect(member, ("GET /shop/m?partNumber=1", &[], ""), 206, "x-amz-mp-parts-count: 1").await?;
@@ -312,7 +312,7 @@ async fn the_aws_cli_copies_in_parts_and_terraform_keeps_its_state() -> Result<(
     std::fs::write(folder.join("main.tf"), format!("{backend}resource \"terraform_data\" \"one\" {{}}\n"))?;
     done(
         "aws dynamodb create-table --table-name locks --attribute-definitions AttributeName=LockID,AttributeType=S \
-         --key-schema AttributeName=LockID,KeyType=HASH",
+         --key-schema AttributeName=LockID,KeyType=HASH --billing-mode PAY_PER_REQUEST",
     )?;
     done("terraform init")?;
     done("terraform apply -auto-approve")?;

@@ -106,7 +106,7 @@ fn a_gateway_gives_a_service_its_url_and_stays_protected_while_it_is_used() {
         let subnet = provider["instanceLaunchTemplate"]["networkConfiguration"]["subnets"][0].as_str().unwrap();
         shell.with_file("td register", &definition("FARGATE", "awsvpc"));
         shell.succeeds(&format!(
-            "service create api -t app --launch-type FARGATE --subnet {subnet} --gateway-port http --wait --timeout 80s"
+            "service create api -t app --launch-type FARGATE --subnet {subnet} --assign-public-ip --gateway-port http --wait --timeout 80s"
         ));
         shell.prints("gateway describe front", &shell.succeeds("service open api"));
         shell.fails("gateway delete front --force", 1, "still associated with cluster default");

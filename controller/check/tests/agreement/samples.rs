@@ -85,6 +85,8 @@ pub(super) fn below(folder: &Path) -> Vec<Sample> {
                 let template = String::from_utf8_lossy(&std::fs::read(&path).unwrap()).into_owned();
                 Some(Sample { name, template, file: Some(path) })
             }
+            // Such a patch corrects the repository beside it.
+            "patch" if path.ends_with("fix.patch") => None,
             "patch" => Some(Sample { name, template: patched(&path)?, file: None }),
             _ => None,
         }
