@@ -3,6 +3,7 @@
 use axum::extract::{Request, State};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
+use drydock_controller_hooks::host::caller::Rights;
 use drydock_controller_hooks::traces::intake::{self, Encoding};
 use drydock_kit::authorization::Permission;
 use drydock_protocols::Protocol;
@@ -35,8 +36,12 @@ async fn accept(port: &Port, request: Request) -> Result<Response, Failure> {
     let mut share = core.held.share();
     let bytes = body_of(body, core, &mut share).await?;
     let mut caller = port.gate.caller(core, &head, Payload::Whole(&bytes), SERVICE).await?;
-    core.authorize(&mut caller, &Permission::on("xray:PutTraceSegments", "*"))
-        .map_err(|error| Failure::denied(error, Protocol::RestJson, SERVICE))?;
+    // `dev` points exporters here by itself. Without a signature, a task's export is no call that it would make to AWS.
+    let is_local_export = matches!(caller.rights, Rights::Task(_)) && !head.headers.contains_key(header::AUTHORIZATION);
+    if !is_local_export {
+        core.authorize(&mut caller, &Permission::on("xray:PutTraceSegments", "*"))
+            .map_err(|error| Failure::denied(error, Protocol::RestJson, SERVICE))?;
+    }
     let plain = decompressed(&head, &bytes, &mut share)?;
     Ok(match intake::spans(plain.as_deref().unwrap_or(&bytes), encoding) {
         Ok(spans) => {
