@@ -59,7 +59,9 @@ pub fn judge(query: &Query<'_>, request: &Request, sender: Sender) -> Result<Vec
 /// Whether the error is about a resource that nobody could have created here.
 fn may_exist_outside(query: &Query<'_>, error: &AwsError, sender: Sender) -> bool {
     let Origin::Missing(id) = &error.origin else { return false };
-    sender == Sender::Stack || Arn::parse(id).is_some_and(|arn| !arn.region.is_empty() && !query.scope.contains(&arn))
+    // The tool of a project, such as Terraform, is a client that sends a stack's requests.
+    let is_stack = sender == Sender::Stack || query.state.local_projects().iter().any(|project| project.is_deploying);
+    is_stack || Arn::parse(id).is_some_and(|arn| !arn.region.is_empty() && !query.scope.contains(&arn))
 }
 
 /// Whether the request fails in the same way without its invented values.

@@ -2,8 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use drydock_access::local_projects;
 use drydock_cloudformation::Template;
+use drydock_kit::Call;
+use drydock_proto::control::LocalProject;
 use drydock_services::ALL;
+use drydock_state::Command;
+use prost::Message as _;
 use serde_json::{Value, json};
 
 use super::{Cloud, output};
@@ -200,6 +205,28 @@ Resources:
     assert_eq!(stack["StackStatus"], "CREATE_COMPLETE", "{:?}", cloud.events(&stack["StackId"]));
     let role = drydock_world::done(&mut cloud.world, "iam:GetRole", json!({ "RoleName": "reader" })).to_string();
     assert!(role.contains("111122223333") && role.contains("444455556666"), "{role}");
+}
+
+#[test]
+fn only_stacks_and_deploying_projects_may_subscribe_a_function_that_exists_elsewhere() {
+    let mut cloud = Cloud::new();
+    let (region, account) = (&cloud.world.scope.region, &cloud.world.scope.account);
+    let function = format!("arn:aws:lambda:{region}:{account}:function:forwarder");
+    let filter = json!({ "LogGroupName": { "Ref": "Group" }, "FilterPattern": "", "DestinationArn": function });
+    let template = json!({ "Resources": {
+        "Group": { "Type": "AWS::Logs::LogGroup", "Properties": { "LogGroupName": "app" } },
+        "Filter": { "Type": "AWS::Logs::SubscriptionFilter", "Properties": filter },
+    } });
+    let stack = cloud.run("CreateStack", Cloud::request("s", &template.to_string(), &[]));
+    assert_eq!(stack["StackStatus"], "CREATE_COMPLETE", "{:?}", cloud.events(&stack["StackId"]));
+
+    let request = json!({ "logGroupName": "app", "filterName": "b", "filterPattern": "", "destinationArn": function });
+    for is_deploying in [false, true] {
+        let project = LocalProject { name: "shop".into(), is_deploying, ..Default::default() }.encode_to_vec();
+        cloud.world.apply(Command::Call(Call { operation: local_projects::PUT.into(), request: project }));
+        let result = drydock_world::ask(&mut cloud.world, "logs:PutSubscriptionFilter", &request);
+        assert_eq!(result.is_ok(), is_deploying, "{result:?}");
+    }
 }
 
 #[test]

@@ -97,7 +97,9 @@ fn judge_target(query: &Query<'_>, filter: &subscriptions::Definition) -> Result
         Target::Firehose(name) => crate::firehose::progress(query.state, query.scope, name).is_some(),
     };
     if !exists {
-        return Err(target.failed_test());
+        let mut error = target.failed_test();
+        error.origin = Origin::missing(arn);
+        return Err(error);
     }
     let owner = filter.log_group_name.strip_prefix("/aws/lambda/");
     if target == Target::Function && owner.is_some() && owner == arn.split(':').nth(6) {
