@@ -28,6 +28,11 @@ def invoke(event, client=clients[0], name="orders", **more):
     return response | {"Payload": json.load(response["Payload"])}
 
 
+def configure(**settings):
+    api.update_function_configuration(FunctionName="orders", **settings)
+    api.get_waiter("function_updated_v2").wait(FunctionName="orders")
+
+
 def result(event, client=clients[0], **more):
     response = invoke(event, client, **more)
     assert "FunctionError" not in response, response
@@ -93,6 +98,7 @@ def an_update_lets_the_running_invocation_finish():
     s3.put_object(Bucket="code", Key="2.zip", Body=archive.getvalue())
     finish = begin_waiting()
     api.update_function_code(FunctionName="orders", S3Bucket="code", S3Key="2.zip")
+    api.get_waiter("function_updated_v2").wait(FunctionName="orders")
     assert [result({}, client)["generation"] for client in clients] == [2] * len(clients)
     assert (finish()["generation"], result({}, Qualifier="live")["generation"]) == (1, 1)
 
@@ -113,6 +119,7 @@ def begin_a_long_invocation():
     code = {"ZipFile": Path(__file__).with_name("handler.zip").read_bytes()}
     role = api.get_function_configuration(FunctionName="orders")["Role"]
     api.create_function(FunctionName="slow", Role=role, Runtime="python3.13", Handler="handler.handle", Code=code, Timeout=120)
+    api.get_waiter("function_active_v2").wait(FunctionName="slow")
     first = result({}, name="slow")["stream"]
     running, deadline = ThreadPoolExecutor(1).submit(result, {"do": "linger"}, clients[-1], name="slow"), time.monotonic() + 60
     while not logs.filter_log_events(logGroupName="/aws/lambda/slow", filterPattern="linger")["events"]:
@@ -129,12 +136,12 @@ def a_failure_gets_lambdas_error_and_the_next_invocation_works():
         response = invoke({"do": action})
         assert (response["StatusCode"], response["FunctionError"], response["Payload"]["errorType"]) == (200, "Unhandled", kind), response
         assert result({})["stream"] == stream, action
-    api.update_function_configuration(FunctionName="orders", Timeout=5)
+    configure(Timeout=5)
     assert invoke({"do": "hang"})["Payload"]["errorMessage"].endswith("Task timed out after 5.00 seconds")
     result({})
-    api.update_function_configuration(FunctionName="orders", Handler="absent.handle", Timeout=120)
+    configure(Handler="absent.handle", Timeout=120)
     assert invoke({})["Payload"]["errorType"] == "Runtime.ImportModuleError"
-    api.update_function_configuration(FunctionName="orders", Handler="handler.handle")
+    configure(Handler="handler.handle")
 
 
 has_ended_well = begin_a_long_invocation()

@@ -5,6 +5,7 @@ import os
 import pathlib
 import shutil
 import socket
+import ssl
 import struct
 import sys
 
@@ -29,8 +30,16 @@ def apply(folder):
     }
 
 
-def exchange(name, request):
-    with forward(name) as address, socket.create_connection(tuple(address.split(":")), timeout=60) as connection:
+def with_postgresql_tls(connection):
+    connection.sendall(struct.pack("!IHH", 8, 1234, 5679))
+    assert connection.recv(1) == b"S"
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    return context.wrap_socket(connection)
+
+
+def exchange(name, request, secure=lambda connection: connection):
+    with forward(name) as address, secure(socket.create_connection(tuple(address.split(":")), 60)) as connection:
         connection.sendall(request)
         return connection.recv(100)
 
@@ -42,7 +51,7 @@ def the_database_is_in_the_volume_and_can_be_forwarded():
     )
     assert exchange("pages", b"PING\r\n") == b"+PONG\r\n"
     login = b"\0\3\0\0user\0shop\0\0"
-    response = exchange("orders", struct.pack("!I", len(login) + 4) + login)
+    response = exchange("orders", struct.pack("!I", len(login) + 4) + login, with_postgresql_tls)
     assert response[:1] == b"R" and response[5:9] != bytes(4), f"PostgreSQL asks for no password: {response}"
 
 

@@ -63,7 +63,7 @@ def deploy_with_file_system():
     point = efs.create_access_point(FileSystemId=system, RootDirectory=root)["AccessPointId"]
     volume = {"fileSystemId": system, "transitEncryption": "ENABLED", "authorizationConfig": {"accessPointId": point}}
     definition = web_definition("web", mountPoints=[{"sourceVolume": "files", "containerPath": "/files"}])
-    return deploy(definition | {"volumes": [{"name": "files", "efsVolumeConfiguration": volume}]})
+    return deploy(definition | {"taskRoleArn": ROLE, "volumes": [{"name": "files", "efsVolumeConfiguration": volume}]})
 
 
 def an_access_point_belongs_to_its_owner():

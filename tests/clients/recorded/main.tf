@@ -84,7 +84,7 @@ resource "aws_cloudwatch_log_subscription_filter" "all" {
   name            = "all"
   log_group_name  = aws_cloudwatch_log_group.firewall.name
   filter_pattern  = ""
-  destination_arn = "arn:aws:lambda:eu-west-1:000000000000:function:forward"
+  destination_arn = "arn:aws:logs:eu-west-1:111122223333:destination:central"
 }
 
 resource "aws_iam_openid_connect_provider" "ci" {

@@ -138,7 +138,8 @@ async fn other_pages_may_link_to_presigned_urls(member: &Member) -> Result<()> {
 
 async fn other_sites_embed_only_what_was_opened_to_them(member: &Member) -> Result<()> {
     let rule = "<AllowedOrigin>http://app.test</AllowedOrigin><AllowedMethod>GET</AllowedMethod>";
-    expect(member, ("PUT /media", &[], ""), 200, "").await?;
+    expect(member, ("PUT /media", &["X-Amz-Object-Ownership: ObjectWriter"], ""), 200, "").await?;
+    expect(member, ("DELETE /media?publicAccessBlock", &[], ""), 204, "").await?;
     expect(member, ("PUT /media?cors", &[], &format!("<a><CORSRule>{rule}</CORSRule></a>")), 200, "").await?;
     expect(member, ("PUT /media/open", &["X-Amz-Acl: public-read"], "x"), 200, "").await?;
     expect(member, ("PUT /media/own", &[], "x"), 200, "").await?;

@@ -256,8 +256,8 @@ async fn with_another_cloud_behind_it_a_task_finds_the_aws_port_and_its_use_is_s
         Cluster::prepare(Options { controllers: 1, instances: 1, runtime: "docker", ..Options::default() }).await?;
     // Nothing is asked of it.
     let other = std::net::TcpListener::bind("127.0.0.1:0")?;
-    let (own, beyond) = (&cluster.controllers[0], format!("http://{}", other.local_addr()?));
-    own.configure(&json!({ "aws": { "listen": own.aws_address, "beyond": beyond } }))?;
+    let (own, fallback) = (&cluster.controllers[0], format!("http://{}", other.local_addr()?));
+    own.configure(&json!({ "aws": { "listen": own.aws_address, "fallback_endpoint": fallback } }))?;
     cluster.begin().await?;
     let ecs = Ecs { apis: cluster.apis()? };
     let ask = "busybox wget -q -O - --post-data {} --header 'Content-Type: application/x-amz-json-1.1' \

@@ -40,6 +40,14 @@ fn create(controller: &Member, name: &str, mut request: Value) -> Result<Answer>
     ask(controller, "POST", "", &request)
 }
 
+/// Creates a function and reads it, as a waiter does.
+fn create_ready(controller: &Member, name: &str, request: Value) -> Result<()> {
+    create(controller, name, request)?;
+    let function = ask(controller, "GET", &format!("/{name}"), &Value::Null)?.json()?;
+    ensure!(function["Configuration"]["State"] == "Active", "{function}");
+    Ok(())
+}
+
 fn invoke(controller: &Member, name: &str, event: &Value) -> Result<Value> {
     let answer = ask(controller, "POST", &format!("/{name}/invocations"), event)?;
     ensure!(answer.status == 200, "{answer:?}");
@@ -251,11 +259,11 @@ async fn a_warm_image_survives_its_agent_and_the_loss_of_a_majority() -> Result<
         })
     };
     let leader = cluster.leader().await?;
-    create(&cluster.controllers[leader], "lacking", image("127.0.0.1:1/absent"))?;
+    create_ready(&cluster.controllers[leader], "lacking", image("127.0.0.1:1/absent"))?;
     let failure = invoke(&cluster.controllers[leader], "lacking", &json!({}))?;
     assert!(failure["errorType"] == "Sandbox.Failure" && failure.to_string().contains("CannotPull"), "{failure}");
 
-    create(&cluster.controllers[leader], "shell", image(docker::IMAGE))?;
+    create_ready(&cluster.controllers[leader], "shell", image(docker::IMAGE))?;
     let first = invoke(&cluster.controllers[leader], "shell", &json!(7))?;
     assert_eq!((&first[1], &first[2]), (&json!("a $b"), &json!(7)), "{first}");
     cluster.agents[0].kill()?;
@@ -288,7 +296,7 @@ async fn two_hundred_cold_starts_lose_no_invocation_and_no_log_line() -> Result<
             "PackageType": "Image", "Code": { "ImageUri": docker::IMAGE }, "Timeout": 60, "LoggingConfig": { "LogGroup": "cold" },
             "ImageConfig": { "EntryPoint": ["sh", "-c"], "Command": [format!("echo initializing\n{SHELL_RUNTIME}")] },
         });
-        create(controller, &name, function)?;
+        create_ready(controller, &name, function)?;
         let result = invoke(controller, &name, &json!(number))?;
         ensure!(result[2] == number, "{result}");
         ask(controller, "DELETE", &format!("/{name}"), &Value::Null).map(drop)

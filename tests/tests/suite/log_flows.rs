@@ -118,6 +118,8 @@ async fn a_function_that_is_subscribed_to_its_own_group_is_stopped() -> Result<(
     let filter =
         json!({ "logGroupName": GROUP, "filterName": "own", "filterPattern": "main", "destinationArn": function });
     logs(&address, "PutSubscriptionFilter", &filter)?;
+    // A client must have seen that the function is active.
+    call_rest(&address, "us-east-1/lambda", "GET /2015-03-31/functions/echo", &Value::Null)?;
     call_rest(&address, "us-east-1/lambda", "POST /2015-03-31/functions/echo/invocations", &json!("awslogs"))?;
     let has_ended = async || {
         let status = cluster.command(&["status", "--output", "json"])?.stdout;

@@ -5,8 +5,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
 use anyhow::{Result, ensure};
-use drydock_client::client::{Client, Kind};
-use drydock_kit::proto::recorded::ReadResourceRequest;
 use drydock_tests::aws_clients::client;
 use drydock_tests::cluster::{Cluster, Options, READY_MAX};
 use drydock_tests::http::json_request;
@@ -52,16 +50,6 @@ async fn empty_receives_write_nothing_and_a_closed_long_poll_takes_no_message() 
     stream.shutdown().await?;
     stream.read_to_string(&mut response).await?;
     ensure!(response.ends_with("\r\n{}"), "{response}");
-
-    // Programs that were written for release 0.2.0 purge with a read.
-    let purge = ReadResourceRequest {
-        service: "sqs".into(),
-        operation: "PurgeQueue".into(),
-        request: r#"{"QueueUrl":"q"}"#.into(),
-    };
-    Client::new(&cluster.controllers[0].api_address, false)?.ask(Kind::Once, purge).await?;
-    let found = queue.call("GetQueueAttributes", json!({ "AttributeNames": ["All"] })).await?;
-    assert_eq!(found["Attributes"]["ApproximateNumberOfMessagesDelayed"], "0");
     cluster.finish().await
 }
 

@@ -195,6 +195,9 @@ fn open_data(release: &Release) -> Result<()> {
     Ok(())
 }
 
+/// The changelog has the upgrade step for each.
+const REMOVED_FLAGS: [&str; 2] = ["controller --beyond", "up --beyond"];
+
 fn take_commands(release: &Release) -> Result<()> {
     let surface = Run::of(Command::new(release.script("surface.py")).arg(drydock_tests::binary()))?.ok()?;
     let now: BTreeSet<&str> = surface.lines().collect();
@@ -208,14 +211,7 @@ fn take_commands(release: &Release) -> Result<()> {
             help.is_ok_and(|help| help.stdout.contains(&format!("[{name}]")))
         })
     };
-    // It also leaves out the aliases of flags.
-    let is_alias = |line: &str| {
-        line.split_once(" --").is_some_and(|(command, name)| {
-            let help = Run::of(Command::new(drydock_tests::binary()).args(command.split(' ')).arg("--help"));
-            help.is_ok_and(|help| help.stdout.contains(&format!("[alias: --{name}]")))
-        })
-    };
-    let is_taken = |line: &str| now.contains(line) || is_optional(line) || is_alias(line);
+    let is_taken = |line: &str| now.contains(line) || is_optional(line) || REMOVED_FLAGS.contains(&line);
     let gone: Vec<&str> = before.lines().filter(|line| !is_taken(line)).collect();
     ensure!(gone.is_empty(), "the command line has no more: {gone:#?}");
     Ok(())

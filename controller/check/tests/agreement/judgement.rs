@@ -13,6 +13,8 @@ use super::samples::Sample;
 /// The name of every stack.
 pub(super) const STACK: &str = "shop";
 const RACE: &str = "missing-depends-on";
+/// The findings whose refusal occurs only in some deployments.
+const CHANCES: [&str; 2] = [RACE, "generated-password"];
 /// The findings that predict nothing but a refusal.
 const REFUSALS: [&str; 6] =
     ["depends-on-absent-resource", "invalid-resource", "misshapen-mapping", RACE, "refused-on-aws", "unknown-property"];
@@ -66,7 +68,7 @@ impl End {
 pub(super) enum Agreement {
     Accepted,
     Refused,
-    /// The stack is refused for a resource that the check lists as not checked, or as part of an open race.
+    /// The stack is refused for a resource that the check lists as not checked, or whose refusal is a matter of chance.
     LeftOpen,
 }
 
@@ -83,7 +85,7 @@ fn prediction(findings: &[Finding], is_meant: impl Fn(&str) -> bool) -> Option<A
     let agreement = |finding: &Finding| match finding.verdict() {
         Verdict::WouldFailOnAws if REFUSALS.contains(&&*finding.name) => Some(Agreement::Refused),
         Verdict::NotChecked if finding.name != "stored-only" => Some(Agreement::LeftOpen),
-        _ => (finding.name == RACE).then_some(Agreement::LeftOpen),
+        _ => CHANCES.contains(&&*finding.name).then_some(Agreement::LeftOpen),
     };
     findings.iter().filter(|finding| logical_ids(finding).any(&is_meant)).filter_map(agreement).min()
 }

@@ -22,7 +22,9 @@ fn command(cluster: &Cluster, arguments: &[&str], sample: &Sample) -> Result<Com
     let copy = cluster.folder().join(format!("{STACK}.yaml"));
     std::fs::write(&copy, &sample.template)?;
     let mut command = cluster.client(arguments);
-    command.arg("-f").arg(sample.file.as_ref().unwrap_or(&copy));
+    // In its own folder, the check would find the stacks whose exports the deployment lacks.
+    let original = sample.file.as_ref().filter(|_| !sample.template.contains("ImportValue"));
+    command.arg("-f").arg(original.unwrap_or(&copy));
     command.args(sample.parameters().iter().map(|(name, value)| format!("--parameter={name}={value}")));
     Ok(command)
 }

@@ -170,13 +170,16 @@ async fn firehose_and_lifecycle_hooks_wait_for_their_host() -> Result<()> {
     let url = format!("http://{ELSEWHERE}:{}", project.decoy_port);
     let role = "arn:aws:iam::000000000000:role/search";
     let destination = json!({
-        "RoleARN": role, "ClusterEndpoint": url, "IndexName": "orders", "RetryOptions": { "DurationInSeconds": 0 },
+        "RoleARN": role, "DomainARN": "arn:aws:es:us-east-1:000000000000:domain/search", "IndexName": "orders",
+        "RetryOptions": { "DurationInSeconds": 0 },
         "BufferingHints": { "IntervalInSeconds": 0, "SizeInMBs": 1 },
         "S3Configuration": { "RoleARN": role, "BucketARN": "arn:aws:s3:::failures" },
     });
     project.call("s3:CreateBucket", json!({ "Bucket": "failures" })).await?;
-    let stream =
-        json!({ "DeliveryStreamName": "search", "AmazonopensearchserviceDestinationConfiguration": destination });
+    let stream = json!({
+        "DeliveryStreamName": "search", "AmazonopensearchserviceDestinationConfiguration": destination,
+        "Tags": [{ "Key": "drydock:opensearch-url", "Value": url }],
+    });
     project.call("firehose:CreateDeliveryStream", stream).await?;
     project.call("firehose:PutRecord", json!({ "DeliveryStreamName": "search", "Record": { "Data": "e30=" } })).await?;
 

@@ -69,13 +69,20 @@ impl Laptop {
         self.until("docker logs drydock 2>&1 | grep 'Ctrl-C stops'").await.map(drop)
     }
 
-    /// Starts a controller outside any container, and writes an agent's configuration into the volume.
-    async fn prepare_for_agent(&self, efs_folder: &str) -> Result<()> {
-        let program = drydock_tests::binary();
+    /// Starts a cluster without instances, outside any container.
+    async fn start_controller(&self, program: &Path) -> Result<()> {
         let up =
             format!("'{}' up --controllers 1 --instances 0 --runtime simulated --data-dir /srv/up", program.display());
-        self.run(&format!("{{ {up} >/run/up.log 2>&1 & }}"))?;
-        self.until("grep 'Ctrl-C stops' /run/up.log").await?;
+        self.run(&format!("rm -f /run/up.log; {{ {up} >/run/up.log 2>&1 & echo $! >/run/up.pid; }}"))?;
+        self.until("grep 'Ctrl-C stops' /run/up.log").await.map(drop)
+    }
+
+    async fn stop_controller(&self) -> Result<()> {
+        self.run("kill $(cat /run/up.pid)")?;
+        self.until("! grep -qs data-dir /proc/$(cat /run/up.pid)/cmdline").await.map(drop)
+    }
+
+    fn configure_agent(&self, efs_folder: &str) -> Result<()> {
         let config = json!({
             "data_dir": "agent", "runtime": "docker", "controllers": ["127.0.0.1:7700"], "cpu": 2_048, "memory_mib": 4_096,
             "docker": { "efs_folder": efs_folder },
@@ -226,15 +233,19 @@ async fn a_file_system_is_moved_only_when_no_task_uses_it() -> Result<()> {
     let laptop = Laptop::with_image().await?;
     let folder = tempfile::tempdir_in(stage::scratch())?;
     let program = drydock_tests::binary();
-    laptop.prepare_for_agent("efs").await?;
+    let earlier = release.unpack(folder.path())?;
+    laptop.start_controller(&earlier).await?;
+    laptop.configure_agent("efs")?;
     let start_agent = |program: &Path| laptop.start_container(program, "--network host", "agent --config agent.json");
 
-    start_agent(&release.unpack(folder.path())?)?;
+    start_agent(&earlier)?;
     let efs = laptop.access_point()?;
     let first = laptop.task("subnet-a", "sg-a", Some(&efs)).await?;
     laptop.inside(&first, "echo 1 >>/files/note")?;
     laptop.stop_container()?;
 
+    laptop.stop_controller().await?;
+    laptop.start_controller(&program).await?;
     start_agent(&program)?;
     let second = laptop.task("subnet-a", "sg-a", Some(&efs)).await?;
     laptop.inside(&second, "echo 2 >>/files/note")?;
@@ -254,7 +265,8 @@ async fn a_file_system_is_moved_only_when_no_task_uses_it() -> Result<()> {
 #[ignore = "full; needs dockerd"]
 async fn a_folder_that_only_the_engines_machine_has_outlasts_the_agents_container() -> Result<()> {
     let laptop = Laptop::with_image().await?;
-    laptop.prepare_for_agent("/srv/efs").await?;
+    laptop.start_controller(&drydock_tests::binary()).await?;
+    laptop.configure_agent("/srv/efs")?;
     let efs = laptop.access_point()?;
     for round in 1..=2 {
         laptop.start_container(&drydock_tests::binary(), "--network host", "agent --config agent.json")?;
