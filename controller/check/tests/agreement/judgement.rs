@@ -13,8 +13,6 @@ use super::samples::Sample;
 /// The name of every stack.
 pub(super) const STACK: &str = "shop";
 const RACE: &str = "missing-depends-on";
-/// The findings whose refusal occurs only in some deployments.
-const CHANCES: [&str; 2] = [RACE, "generated-password"];
 /// The findings that predict nothing but a refusal.
 const REFUSALS: [&str; 6] =
     ["depends-on-absent-resource", "invalid-resource", "misshapen-mapping", RACE, "refused-on-aws", "unknown-property"];
@@ -85,7 +83,7 @@ fn prediction(findings: &[Finding], is_meant: impl Fn(&str) -> bool) -> Option<A
     let agreement = |finding: &Finding| match finding.verdict() {
         Verdict::WouldFailOnAws if REFUSALS.contains(&&*finding.name) => Some(Agreement::Refused),
         Verdict::NotChecked if finding.name != "stored-only" => Some(Agreement::LeftOpen),
-        _ => CHANCES.contains(&&*finding.name).then_some(Agreement::LeftOpen),
+        _ => (finding.name == RACE).then_some(Agreement::LeftOpen),
     };
     findings.iter().filter(|finding| logical_ids(finding).any(&is_meant)).filter_map(agreement).min()
 }
@@ -126,7 +124,12 @@ pub(super) fn judge(template: &str, checked: Result<Vec<Finding>, String>, end: 
             prediction(&findings, is_meant).ok_or_else(|| format!("the check passes the template: {reason}"))
         }
         End::Failed { refused, .. } => refused.iter().try_fold(Agreement::Refused, |weakest, (id, reason)| {
-            let agreement = prediction(&findings, |named| named == id);
+            // Only some passwords are refused. Their finding is about the secret, and names the database in its evidence.
+            let is_chance = findings
+                .iter()
+                .filter(|finding| finding.name == "generated-password")
+                .any(|finding| finding.evidence.iter().any(|line| line.starts_with(&format!("{id} "))));
+            let agreement = prediction(&findings, |named| named == id).or(is_chance.then_some(Agreement::LeftOpen));
             Ok(weakest.max(agreement.ok_or_else(|| format!("the check passes {id}: {reason}"))?))
         }),
     }

@@ -104,10 +104,14 @@ impl Laptop {
         )?)?)
     }
 
-    /// Creates a file system with an access point of user 1001, and returns a volume's configuration.
+    /// Creates a file system with a mount target and an access point of user 1001, and returns a volume's configuration.
     fn access_point(&self) -> Result<Value> {
         let system =
             self.rest("elasticfilesystem", "/2015-02-01/file-systems", &json!({ "CreationToken": "files" }))?;
+        let subnets = self.post("ec2", "/", "", "Version=2016-11-15&Action=DescribeSubnets")?;
+        let subnet = subnets.split("<subnetId>").nth(1).and_then(|rest| rest.split('<').next()).context("no subnet")?;
+        let target = json!({ "FileSystemId": system["FileSystemId"], "SubnetId": subnet });
+        self.rest("elasticfilesystem", "/2015-02-01/mount-targets", &target)?;
         let root =
             json!({ "Path": "/app", "CreationInfo": { "OwnerUid": 1001, "OwnerGid": 1001, "Permissions": "750" } });
         let request = json!({ "ClientToken": "app", "FileSystemId": system["FileSystemId"], "RootDirectory": root });
