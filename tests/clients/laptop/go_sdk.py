@@ -8,7 +8,7 @@ from harness import ROLE, SMALL, await_empty_engine, container_of, curl, deploy,
 
 for options in [[], ["--s3-https"]]:
     start(*SMALL, *options)
-    deploy(web_definition("web"))
+    deploy(web_definition("web") | {"taskRoleArn": ROLE})
     discovery = boto3.client("servicediscovery")
     discovery.create_http_namespace(Name="shop")
     service = discovery.create_service(Name="api", NamespaceId=discovery.list_namespaces()["Namespaces"][0]["Id"])

@@ -65,7 +65,7 @@ def mistakes():
     named = {
         "port": (2, "8080", [], {"portMappings": [{"containerPort": 9090}]}),
         "percent": (4, "maximumPercent", ["--maximum-percent=120"], {}),
-        "secret": (0, "ssm:GetParameters", [], {"secrets": [{"name": "TOKEN", "valueFrom": "unreadable"}]}),
+        "secret": (4, "ssm:GetParameters", [], {"secrets": [{"name": "TOKEN", "valueFrom": "unreadable"}]}),
         "role": (0, "sqs:ReceiveMessage", [], role("execution")),
         "curl": (4, "curl", ["--trial"], check("curl -f http://localhost:8080/")),
         "loopback": (4, "127.0.0.1", ["--trial"], {"command": ["sh", "/www/server", "127.0.0.1:8080"]}),
