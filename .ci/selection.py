@@ -57,6 +57,8 @@ TESTS_ALONE = {
     "documents::every_command_of_the_other_pages_works",
     # It occupies every processor itself. With other tests on top, the shop's tasks can fail their health checks.
     "laptops::one_port::twenty_saves_of_the_shop_on_a_busy_machine_lose_no_request",
+    # Its checks of many stacks occupy a controller, whose deployments then miss their deadlines beside other tests.
+    "rule_pages::only_the_failing_example_of_each_page_gets_its_finding_on_a_cluster",
     # Its three controllers need both cores. The test's own lock doesn't reach tests in other network namespaces.
     "slow_members::large_writes_through_the_followers_lose_no_leader",
 }
