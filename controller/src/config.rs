@@ -5,14 +5,14 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 
-use drydock_controller_hooks::host::clock::Clocks;
-pub use drydock_controller_hooks::host::settings::{BootstrapSettings, ConfigError};
-pub use drydock_controller_hooks::host::vault::{VaultError, make_secrets_key};
-pub use drydock_controller_hooks::traces::config::{TraceSettings, collector_url};
+use drydock_explain::defaults::{DEFAULT_ACCOUNT, DEFAULT_REGION};
 use drydock_model::browsers::PublicNames;
+use drydock_service_io::host::clock::Clocks;
+pub use drydock_service_io::host::settings::{BootstrapSettings, ConfigError};
+pub use drydock_service_io::host::vault::{VaultError, make_secrets_key};
+pub use drydock_service_io::traces::config::{TraceSettings, collector_url};
 use drydock_wire::keys::Keys;
 pub use drydock_wire::keys::KeysError;
-use drydock_words::defaults::{DEFAULT_ACCOUNT, DEFAULT_REGION};
 use http::Uri;
 use serde::{Deserialize, Serialize};
 
@@ -473,7 +473,7 @@ pub fn check_address(what: &str, address: &str) -> Result<(), ConfigError> {
 
 #[cfg(test)]
 mod tests {
-    use drydock_controller_hooks::host::settings::BootstrapSettings;
+    use drydock_service_io::host::settings::BootstrapSettings;
 
     use super::{AwsPort, Clocks, Config, Endpoint, InitialController, LogStoreKind};
 

@@ -5,7 +5,7 @@
 //! - `ports` are gRPC, the AWS wire and the dashboard.
 //! - `requests` is the path of a read or a write, to the leader and through the log.
 //! - `access` identifies and authorizes callers, and keeps the audit trail.
-//! - The crate `drydock-controller-hooks` has the impure part of each service beside ECS, behind one trait.
+//! - The crate `drydock-service-io` has the impure part of each service beside ECS, behind one trait.
 //! - `control` has Drydock's own operations.
 //! - `keys` gets the cluster's key for secrets, and encrypts the disk and backups with it.
 //! - `leader` is everything that only the leader does, as one object that owns its tasks.
@@ -33,8 +33,8 @@ mod run;
 
 pub use config::Config;
 pub use control::explain;
-pub use drydock_controller_hooks::host::clock::Clocks;
-pub use drydock_controller_hooks::host::errors::{EXCEPTION_KEY, RETRY_KEY};
+pub use drydock_service_io::host::clock::Clocks;
+pub use drydock_service_io::host::errors::{EXCEPTION_KEY, RETRY_KEY};
 pub use membership::recovery;
 pub use run::error::RunError;
 pub use run::{Listeners, run, run_on, runtime};

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-pub use drydock_controller_hooks::limits::*;
+pub use drydock_service_io::limits::*;
 pub use drydock_wire::limits::*;
 
 // --- Configuration ---------------------------------------------------------------------------------------------

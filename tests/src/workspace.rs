@@ -19,7 +19,7 @@ pub fn root() -> PathBuf {
 /// A file of the tree: its path from the root, with `/`, and its text.
 #[derive(Debug, Clone)]
 pub struct SourceFile {
-    /// From the root, say `controller/model/src/arn.rs`.
+    /// From the root, say `proto/model/src/arn.rs`.
     pub path: String,
     /// All of it.
     pub text: String,

@@ -1,10 +1,10 @@
 //! Load balancers, listeners and target groups by the names that people give them. All commands about them find them here.
 
+use drydock_explain::address::name_in;
 use drydock_proto::elasticloadbalancingv2::{
     Action, ActionTypeEnum, DescribeListenersInput, DescribeLoadBalancersInput, DescribeRulesInput,
     DescribeTargetGroupsInput, ForwardActionConfig, Listener, LoadBalancer, Rule, Tag, TargetGroup, TargetGroupTuple,
 };
-use drydock_words::address::name_in;
 
 use crate::client::Kind;
 use crate::context::Context;

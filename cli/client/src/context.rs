@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
+use drydock_explain::typed::{in_cluster, in_region};
 use drydock_proto::control::Location;
 use drydock_proto::ecs::Failure as EcsFailure;
-use drydock_words::typed::{in_cluster, in_region};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 

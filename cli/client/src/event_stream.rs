@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use drydock_explain::event::INSTANCE_CHANGE;
 use drydock_proto::control::watch_events_response::Item;
 use drydock_proto::control::{Event, WatchEventsRequest, WatchEventsResponse};
-use drydock_words::event::INSTANCE_CHANGE;
 use serde::Serialize;
 use tonic::Streaming;
 

@@ -5,11 +5,11 @@ use drydock_client::client::{ANSWER_BYTES_MAX, Kind};
 use drydock_client::context::Context;
 use drydock_client::failure::Failure;
 use drydock_client::output::Table;
+use drydock_explain::findings::{concerns, in_short, label};
 use drydock_proto::control::CheckRequest;
 use drydock_proto::resolver::directory_client::DirectoryClient;
 use drydock_proto::resolver::{Endpoint, WatchRequest};
 use drydock_resolver::{Client, Directory, Ending, Name, Record, RecordType};
-use drydock_words::findings::{concerns, in_short, label};
 use serde_json::{Value, json};
 use tonic::{Response, Status};
 

@@ -13,9 +13,9 @@ use drydock_client::locate::Subject;
 use drydock_client::output::Room;
 use drydock_client::output::words::{clock, name_of, short_id};
 use drydock_client::{ids, pages};
+use drydock_explain::event::Teller;
 use drydock_proto::control::event::Detail;
 use drydock_proto::control::{Event, WatchEventsRequest};
-use drydock_words::event::Teller;
 use prost_types::Timestamp;
 
 use super::logs;

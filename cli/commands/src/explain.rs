@@ -1,21 +1,21 @@
 //! `drydock service explain`, `drydock task explain`, `drydock task run --dry-run`: asks the controllers, whose data
-//! [`drydock_words`] puts into sentences.
+//! [`drydock_explain`] puts into sentences.
 
 use drydock_client::client::Kind;
 use drydock_client::context::Context;
 use drydock_client::failure::Failure;
 use drydock_client::ids;
 use drydock_client::output::Format;
+use drydock_explain::failure::{LOG_LINES, failure_lines, has_log, other_suspects, to_blame};
+use drydock_explain::placement::{awaits_launch, placement_lines, run_text};
+use drydock_explain::service::{service_text, waited_for};
+use drydock_explain::short::tasks;
+use drydock_explain::task::task_text;
 use drydock_proto::control::{
     ExplainRunTaskRequest, ExplainRunTaskResponse, ExplainServiceRequest, ExplainServiceResponse, ExplainTaskRequest,
     ExplainTaskResponse, LogLine, TaskFailure,
 };
 use drydock_proto::ecs::RunTaskRequest;
-use drydock_words::failure::{LOG_LINES, failure_lines, has_log, other_suspects, to_blame};
-use drydock_words::placement::{awaits_launch, placement_lines, run_text};
-use drydock_words::service::{service_text, waited_for};
-use drydock_words::short::tasks;
-use drydock_words::task::task_text;
 use futures_util::future::join_all;
 
 use super::logs;

@@ -9,8 +9,8 @@ use drydock_client::failure::Failure;
 use drydock_client::login::Login;
 use drydock_client::output;
 use drydock_client::runtime::on_one_thread;
+use drydock_explain::defaults::{DEFAULT_ACCOUNT, DEFAULT_REGION};
 use drydock_proto::control::{CreateTokenRequest, CreateTokenResponse};
-use drydock_words::defaults::{DEFAULT_ACCOUNT, DEFAULT_REGION};
 
 use crate::token_flags::VARIABLE;
 

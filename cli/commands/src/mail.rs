@@ -7,9 +7,9 @@ use drydock_client::failure::Failure;
 use drydock_client::output::Table;
 use drydock_client::output::words::now;
 use drydock_client::tables;
+use drydock_explain::findings::printable;
+use drydock_explain::short::{age, instant};
 use drydock_services::held_mail::{Envelope, Mail};
-use drydock_words::findings::printable;
-use drydock_words::short::{age, instant};
 use serde_json::{Value, json};
 
 use super::database::parse;

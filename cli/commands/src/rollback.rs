@@ -8,12 +8,12 @@ use drydock_client::context::Context;
 use drydock_client::failure::Failure;
 use drydock_client::output::words::name_of;
 use drydock_client::pages;
+use drydock_explain::rollback::{before, express_path, restore};
 use drydock_proto::ecs::{
     DescribeServiceRevisionsRequest, ExpressGatewayServiceNetworkConfiguration, ListServiceDeploymentsRequest, Service,
     ServiceDeployment, ServiceDeploymentBrief, ServiceDeploymentStatus, ServiceRevision, StopServiceDeploymentRequest,
     StopServiceDeploymentStopType, UpdateExpressGatewayServiceRequest, UpdateServiceRequest, UpdateServiceResponse,
 };
-use drydock_words::rollback::{before, express_path, restore};
 
 use super::service::{Wait, update, waited};
 use super::{express, service_deployment, task_definition, wait};

@@ -15,6 +15,8 @@ use drydock_client::output::words::{age, clock, name_of, now, number, spelling, 
 use drydock_client::output::{Format, Room, Table};
 use drydock_client::service_flags::UpdateFlags;
 use drydock_client::{flags, locate, pages};
+use drydock_explain::fit;
+use drydock_explain::service::goes_on;
 use drydock_model::requests::services as rules;
 use drydock_proto::control::LocateRequest;
 use drydock_proto::ecs::{
@@ -22,8 +24,6 @@ use drydock_proto::ecs::{
     ListServicesResponse, Service, ServiceEvent, ServiceVolumeConfigurationList, UpdateServiceRequest,
     UpdateServiceResponse,
 };
-use drydock_words::fit;
-use drydock_words::service::goes_on;
 
 use super::volume_flags::VolumeFlags;
 use super::{

@@ -6,10 +6,10 @@ use drydock_client::failure::Failure;
 use drydock_client::output::words::{name_of, number, spelling, text};
 use drydock_client::output::{Format, Room, Table, print};
 use drydock_client::pages;
+use drydock_explain::fit::all_wrapped;
+use drydock_explain::service::{given_up, wait_lines, what_failed};
 use drydock_proto::control::{CostSum, ExplainServiceResponse, GetCostsRequest, LogLine};
 use drydock_proto::ecs::{DeploymentRolloutState, DescribeServicesResponse, ListTasksRequest, Service, Task};
-use drydock_words::fit::all_wrapped;
-use drydock_words::service::{given_up, wait_lines, what_failed};
 
 use super::service::{event_for_people, event_line, table};
 use super::{cost, explain, express, open, task, task_definition, task_set};
@@ -117,7 +117,7 @@ pub fn description(service: &Service, beside: &Beside, room: Room, colour: bool)
     lines.extend(beside.cost.as_ref().map(|sum| cost::of_all(sum, for_people)));
     lines.extend(reached_at(&beside.addresses, room));
     let in_room = |lines: &[String]| {
-        let text = drydock_words::ended(lines);
+        let text = drydock_explain::ended(lines);
         if let Room::Columns(columns) = room { all_wrapped(&text, columns) } else { text }
     };
     let mut out = in_room(&lines);
@@ -134,8 +134,8 @@ pub fn description(service: &Service, beside: &Beside, room: Room, colour: bool)
             lines.push("Waiting for:".to_owned());
         }
         lines.extend(waits);
-        lines.extend(drydock_words::scaling::lines(explained));
-        lines.extend(drydock_words::findings::lines(&explained.findings, drydock_words::findings::Detail::Brief));
+        lines.extend(drydock_explain::scaling::lines(explained));
+        lines.extend(drydock_explain::findings::lines(&explained.findings, drydock_explain::findings::Detail::Brief));
         lines.extend(given_up(explained));
         lines.extend(what_failed(explained, &beside.log));
     }

@@ -5,9 +5,9 @@ use drydock_client::failure::Failure;
 use drydock_client::output::Format;
 use drydock_client::output::words::{age, name_of, now, spelling};
 use drydock_client::pages;
+use drydock_explain::difference::{Difference, between, made_from};
+use drydock_explain::fit;
 use drydock_proto::ecs::{ServiceDeploymentStatus, ServiceRevision};
-use drydock_words::difference::{Difference, between, made_from};
-use drydock_words::fit;
 use serde_json::{Value, json};
 
 use super::{rollback, service_deployment, task_definition};

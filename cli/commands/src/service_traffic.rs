@@ -6,10 +6,10 @@ use drydock_client::context::Context;
 use drydock_client::failure::Failure;
 use drydock_client::output::Table;
 use drydock_client::{balancers, pages};
+use drydock_explain::address::{Targets, leads_to, name_in, share, target_groups, url};
 use drydock_proto::control::ListenerPlace;
 use drydock_proto::ecs::Service;
 use drydock_proto::elasticloadbalancingv2::{Listener, Rule};
-use drydock_words::address::{Targets, leads_to, name_in, share, target_groups, url};
 use serde::Serialize;
 
 use super::target_group;

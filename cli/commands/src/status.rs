@@ -8,9 +8,9 @@ use drydock_client::failure::Failure;
 use drydock_client::output::Format;
 use drydock_client::output::words::{age, instant};
 use drydock_client::pages;
+use drydock_explain::warnings;
 use drydock_proto::control::{DescribeEdgesRequest, Finding, Location, RecordedSummary, StatusResponse};
 use drydock_proto::ecs::{Cluster, ContainerInstance, DesiredStatus, ListTasksRequest};
-use drydock_words::warnings;
 use serde::Serialize;
 
 use super::status_problems::{self, Problem};

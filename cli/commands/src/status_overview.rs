@@ -3,13 +3,13 @@
 use drydock_client::context::Context;
 use drydock_client::failure::Failure;
 use drydock_client::output::{Room, Table, print};
+use drydock_explain::findings::{counts, is_outside};
+use drydock_explain::fit::{middle, wrapped};
+use drydock_explain::short::{name_of, times};
+use drydock_explain::warnings;
 use drydock_model::requests::clusters::DEFAULT_CLUSTER;
 use drydock_proto::control::{Finding, Location, StatusResponse};
 use drydock_proto::ecs::{Cluster, ContainerInstance};
-use drydock_words::findings::{counts, is_outside};
-use drydock_words::fit::{middle, wrapped};
-use drydock_words::short::{name_of, times};
-use drydock_words::warnings;
 
 use super::status::{ClusterOverview, INSTANCES_SHOWN_MAX, clusters, notes, overview, stamped, unless_deleted};
 use super::{check, container_instance, controller, ps, status_problems};

@@ -4,9 +4,9 @@ use drydock_client::client::Kind;
 use drydock_client::context::Context;
 use drydock_client::failure::Failure;
 use drydock_client::pages;
+use drydock_explain::findings::{self, Detail, ONLY_RECORDED, SERVICE, cluster_of, is_failure, resources};
 use drydock_proto::control::{CheckRequest, Finding, SurveyRequest, SurveyResponse, Verdict};
 use drydock_proto::ecs::{ListServicesRequest, Service};
-use drydock_words::findings::{self, Detail, ONLY_RECORDED, SERVICE, cluster_of, is_failure, resources};
 use serde::Serialize;
 
 use super::check;

@@ -11,6 +11,7 @@ use drydock_client::load::request::BALANCING;
 use drydock_client::output::words::{number, spelling};
 use drydock_client::output::{Format, Table};
 use drydock_client::{balancers, flags};
+use drydock_explain::address::name_in;
 use drydock_proto::elasticloadbalancingv2::{
     CreateTargetGroupInput, DeleteTargetGroupInput, DeregisterTargetsInput, DescribeTargetGroupsOutput,
     DescribeTargetHealthInput, DescribeTargetHealthOutput, ModifyTargetGroupAttributesInput, ProtocolEnum,
@@ -19,7 +20,6 @@ use drydock_proto::elasticloadbalancingv2::{
 };
 use drydock_rehearsal::{Operation, Setting};
 use drydock_simulator::rehearsal::scenario::TargetGroupChange;
-use drydock_words::address::name_in;
 
 use super::load_balancer::replace;
 

@@ -13,14 +13,14 @@ use drydock_client::output::words::{age, name_of, now, number, short_id, spellin
 use drydock_client::output::{Format, Room, Table, words};
 use drydock_client::service_flags::{ExecFlags, LaunchTypeFlag, NetworkFlags, PlacementFlags, TagFlags};
 use drydock_client::{flags, ids, pages};
+use drydock_explain::failure::in_short as why;
+use drydock_explain::task::{ebs_volume, go_on};
 use drydock_proto::control::{GetCostsRequest, GetCostsResponse, InterruptTaskRequest};
 use drydock_proto::ecs::{
     CapacityProviderStrategyItem, ContainerOverride, DescribeTasksResponse, DesiredStatus, Failure as EcsFailure,
     HealthStatus, KeyValuePair, ListTasksRequest, ListTasksResponse, RunTaskRequest, StopTaskRequest, Tag, Task,
     TaskOverride, TaskStopCode,
 };
-use drydock_words::failure::in_short as why;
-use drydock_words::task::{ebs_volume, go_on};
 
 use super::volume_flags::VolumeFlags;
 use super::{cost, explain, interrupt, places, protection, task_definition, timeline, wait};

@@ -10,12 +10,12 @@ use drydock_client::locate::Subject;
 use drydock_client::output::words::{clock, duration, instant, millis, name_of, now, short_id};
 use drydock_client::output::{Format, Table};
 use drydock_client::{ids, pages};
+use drydock_explain::failure::{failed_checks, in_short};
+use drydock_explain::{fit, steps};
 use drydock_proto::ecs::{
     DeploymentRolloutState, DesiredStatus, Failure as EcsFailure, ListServicesRequest, ListTasksRequest,
     ServiceDeploymentStatus, Task, TaskStopCode,
 };
-use drydock_words::failure::{failed_checks, in_short};
-use drydock_words::{fit, steps};
 use prost_types::Timestamp;
 use serde::Serialize;
 use serde_json::json;

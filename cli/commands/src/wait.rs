@@ -10,18 +10,18 @@ use drydock_client::output::live::Progress;
 use drydock_client::output::reminder::Reminder;
 use drydock_client::output::words::{name_of, short_id, spelling};
 use drydock_client::pages;
+use drydock_explain::event::is_routine;
+use drydock_explain::failure::{failure_line, of_task, task_failure_lines};
+use drydock_explain::findings::{self, is_failure};
+use drydock_explain::fit::middle;
+use drydock_explain::service::{given_up, is_held_up, wait_lines, what_failed};
+use drydock_explain::task::task_text;
 use drydock_model::requests::task_sets::has_task_sets;
 use drydock_proto::control::{self, TaskFailure, WaitKind};
 use drydock_proto::ecs::{
     Deployment, DeploymentRolloutState, Service, ServiceDeployment, ServiceDeploymentStatus, StabilityStatus, Task,
     TaskSet,
 };
-use drydock_words::event::is_routine;
-use drydock_words::failure::{failure_line, of_task, task_failure_lines};
-use drydock_words::findings::{self, is_failure};
-use drydock_words::fit::middle;
-use drydock_words::service::{given_up, is_held_up, wait_lines, what_failed};
-use drydock_words::task::task_text;
 
 use super::service::{Wait, event_for_people, event_line};
 use super::{explain, service_deployment};

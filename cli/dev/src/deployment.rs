@@ -7,10 +7,10 @@ use drydock_client::client::Kind;
 use drydock_client::failure::Failure;
 use drydock_client::output::{print, secrets};
 use drydock_commands::{check, distributions, run, service_traffic};
+use drydock_explain::findings::{Detail, counts, is_failure, lines, printable};
 use drydock_local::projects::built_images;
 use drydock_project::plan::Stack;
 use drydock_proto::control::{CheckRequest, Finding, StatusRequest, Verdict};
-use drydock_words::findings::{Detail, counts, is_failure, lines, printable};
 
 use super::ports::{self, OpenPort};
 use super::record::Record;

@@ -9,9 +9,9 @@ use drydock_client::failure::{EXIT_INTERRUPTED, Failure};
 use drydock_client::locate;
 use drydock_client::output::reminder::Reminder;
 use drydock_client::runtime::stop_signal;
+use drydock_explain::nearest::nearest;
 use drydock_local::up::console::Console;
 use drydock_proto::control::LocateRequest;
-use drydock_words::nearest::nearest;
 
 use super::services::{LOOK_PAUSE, Service, Services};
 

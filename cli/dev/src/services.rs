@@ -11,6 +11,7 @@ use drydock_client::failure::Failure;
 use drydock_client::output::words::family_of;
 use drydock_client::{balancers, locate, pages, projects};
 use drydock_commands::target_group;
+use drydock_explain::address::target_groups;
 use drydock_local::up::console::Console;
 use drydock_model::local::{self, Count};
 use drydock_model::task_definition::has_health_check;
@@ -22,7 +23,6 @@ use drydock_proto::ecs::{
     TaskDefinition, UpdateServiceRequest,
 };
 use drydock_proto::elasticloadbalancingv2::{TargetDescription, TargetHealthStateEnum};
-use drydock_words::address::target_groups;
 use futures_util::future::try_join_all;
 use tokio::sync::Notify;
 

@@ -7,9 +7,9 @@ use std::time::{Duration, Instant, SystemTime};
 use drydock_client::client::Kind;
 use drydock_client::failure::Failure;
 use drydock_commands::check;
+use drydock_explain::findings::{printable, resources};
 use drydock_proto::control::{CheckRequest, Consequence, ExplainServiceRequest, Finding, StatusRequest, Verdict};
 use drydock_proto::ecs::Task;
-use drydock_words::findings::{printable, resources};
 
 use super::services::{LOOK_PAUSE, Service};
 use super::session::Session;

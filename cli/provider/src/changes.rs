@@ -9,7 +9,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use bytes::Bytes;
-use drydock_surroundings::{DOMAIN, is_placeholder};
+use drydock_stand_ins::{DOMAIN, is_placeholder};
 use prost::Message as _;
 use rmpv::Value;
 

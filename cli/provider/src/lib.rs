@@ -31,7 +31,7 @@ use std::sync::Arc;
 use drydock_client::failure::{EXIT_INTERRUPTED, Failure};
 use drydock_client::programs::{self, Purpose};
 use drydock_client::sandbox;
-use drydock_surroundings::Lookup;
+use drydock_stand_ins::Lookup;
 pub use journal::{Event, Journal};
 pub use note::{Blame, Note};
 use serde::{Deserialize, Serialize};

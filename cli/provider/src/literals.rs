@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use drydock_account::Progress;
 use drydock_client::failure::Failure;
 use drydock_policy::Arn;
-use drydock_surroundings::{Expected, Invention, Kind, definition_source};
+use drydock_stand_ins::{Expected, Invention, Kind, definition_source};
 use rmpv::Value;
 use tokio::sync::Mutex;
 

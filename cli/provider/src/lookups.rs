@@ -7,7 +7,7 @@ use std::io;
 use bytes::Bytes;
 use drydock_client::failure::Failure;
 use drydock_policy::wildcard;
-use drydock_surroundings::{Kind, Lookup, Need, StandIn};
+use drydock_stand_ins::{Kind, Lookup, Need, StandIn};
 use prost::Message as _;
 use rmpv::Value;
 use serde_json::Value as Json;
@@ -248,7 +248,7 @@ impl Query<'_> {
 
 #[cfg(test)]
 mod tests {
-    use drydock_surroundings::Shape;
+    use drydock_stand_ins::Shape;
     use serde_json::json;
 
     use super::*;

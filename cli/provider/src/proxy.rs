@@ -8,7 +8,7 @@ use std::sync::{Arc, OnceLock};
 use bytes::Bytes;
 use drydock_client::client::Client;
 use drydock_client::failure::Failure;
-use drydock_surroundings::{Surroundings, is_placeholder};
+use drydock_stand_ins::{Surroundings, is_placeholder};
 use prost::Message as _;
 use rmpv::Value;
 use tokio::sync::{Mutex, watch};

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use drydock_model::error::{ORIGIN_HEADER, Origin, Premise};
-use drydock_surroundings::is_placeholder;
+use drydock_stand_ins::is_placeholder;
 use http::Response;
 use percent_encoding::percent_decode_str;
 use serde::Deserialize;

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
-use drydock_surroundings::{Need, Shape, plain_value};
+use drydock_stand_ins::{Need, Shape, plain_value};
 use prost::Message as _;
 use rmpv::Value;
 use serde_json::Value as Json;
@@ -178,7 +178,7 @@ pub(crate) fn seed_of(object: &Value) -> String {
 
 #[cfg(test)]
 mod tests {
-    use drydock_surroundings::is_placeholder;
+    use drydock_stand_ins::is_placeholder;
     use serde_json::json;
 
     use super::*;

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::io;
 
-use drydock_surroundings::Kind;
+use drydock_stand_ins::Kind;
 use rmpv::Value;
 
 use crate::note::{Blame, Note};

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use drydock_explain::fit::{event, short_ids, without_service};
+use drydock_explain::short::{sentence, tasks};
 use drydock_model::reasons::ServiceEvent;
 use drydock_simulator::rehearsal::units::Span;
 use drydock_simulator::rehearsal::{DeploymentRecord, Failure, Kind, Line, Record, Requested, Unsteady};
-use drydock_words::fit::{event, short_ids, without_service};
-use drydock_words::short::{sentence, tasks};
 
 use super::text::{between, clock, lasting, short_times};
 use super::waits::Failures;

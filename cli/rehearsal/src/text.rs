@@ -2,10 +2,10 @@
 
 use drydock_client::failure::Failure;
 use drydock_client::output::{Screen, print};
+use drydock_explain::fit::short_ids;
 use drydock_simulator::rehearsal::futures::Futures;
 use drydock_simulator::rehearsal::units::Span;
 use drydock_simulator::rehearsal::{Kind, Record};
-use drydock_words::fit::short_ids;
 
 use super::play::Played;
 use super::story::Told;

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use drydock_explain::failure::failure_text;
+use drydock_explain::waits::wait_line;
 use drydock_proto::control::{ExplainServiceRequest, TaskFailure, WaitKind};
 use drydock_simulator::rehearsal::units::Span;
 use drydock_simulator::rehearsal::{CLUSTER, Look, scope};
-use drydock_words::failure::failure_text;
-use drydock_words::waits::wait_line;
 use serde::Serialize;
 
 /// What a deployment waited for, of one kind.

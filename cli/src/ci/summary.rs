@@ -1,6 +1,6 @@
 //! A report as Markdown, for the page of a job. Pure.
 
-use drydock_words::findings::is_unprintable;
+use drydock_explain::findings::is_unprintable;
 
 use super::report::{Outcome, Report};
 

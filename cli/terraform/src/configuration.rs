@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
 
-use drydock_surroundings::{Lookup, Need, Shape};
+use drydock_stand_ins::{Lookup, Need, Shape};
 use serde_json::Value;
 
 use crate::demand::{Demand, Primitive};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use drydock_surroundings::{Need, Shape};
+use drydock_stand_ins::{Need, Shape};
 use serde_json::Value;
 
 use crate::syntax::{Expr, Form, parse_expression};

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use drydock_surroundings::{Need, Shape};
+use drydock_stand_ins::{Need, Shape};
 use serde_json::{Map, Value};
 
 use crate::configuration::Substitute;

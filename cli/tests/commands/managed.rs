@@ -1,8 +1,8 @@
 //! The flags and explanations of Express services, gateways, Managed Instances, daemons and volumes, without a cluster.
 
 use drydock_cli::arguments::read_from;
-use drydock_words::address::ingress_url;
-use drydock_words::task::task_text;
+use drydock_explain::address::ingress_url;
+use drydock_explain::task::task_text;
 use serde_json::{Value, from_value, json};
 
 use crate::fake::{Ran, Server};

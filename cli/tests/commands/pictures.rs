@@ -8,13 +8,13 @@ use drydock_commands::ps::rows::Row;
 use drydock_commands::service_description::{Beside, description};
 use drydock_commands::status::ClusterOverview;
 use drydock_commands::{service, status_overview, task, wait};
+use drydock_explain::event::Teller;
+use drydock_explain::failure::failure_line;
+use drydock_explain::fit::wrapped;
+use drydock_explain::service::wait_lines;
 use drydock_proto::control::event::Detail;
 use drydock_proto::control::{DeploymentStateChange, Event, ExplainServiceResponse, ServiceAction, StatusResponse};
 use drydock_proto::ecs::{Cluster, ContainerInstance, Service, Task, TaskStopCode};
-use drydock_words::event::Teller;
-use drydock_words::failure::failure_line;
-use drydock_words::fit::wrapped;
-use drydock_words::service::wait_lines;
 use expect_test::{Expect, expect};
 use serde_json::{Value, json};
 

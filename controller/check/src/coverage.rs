@@ -27,7 +27,7 @@ pub fn coverage<'f>(account: &Account<'_>, findings: impl Iterator<Item = &'f Fi
         is_unreadable |= finding.name == UNREADABLE.name;
         // The other rules have nothing to decide about a resource that another stack provides.
         if respects::of_finding(finding) != Respect::Configuration {
-            for resource in drydock_words::findings::resources(finding) {
+            for resource in drydock_explain::findings::resources(finding) {
                 undecided.entry(&resource.id).or_default().push(finding);
             }
         }

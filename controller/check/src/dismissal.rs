@@ -1,8 +1,8 @@
 //! Matches users' dismissals with findings.
 
+use drydock_explain::nearest::nearest;
 use drydock_kit::shards::{LOSS, LOSS_FINDING};
 use drydock_proto::control::{Dismissal, Finding, ServiceProblem};
-use drydock_words::nearest::nearest;
 
 /// The length of the longest ARN. A dismissal with a longer resource is refused.
 const RESOURCE_BYTES_MAX: usize = 2_048;

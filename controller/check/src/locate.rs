@@ -83,7 +83,7 @@ impl<'a> Index<'a> {
                     resource_type = "AWS::CloudFormation::CustomResource".to_owned();
                 }
                 if resource_type == crate::managed::EXPRESS_TYPE {
-                    drydock_words::findings::SERVICE.clone_into(&mut resource_type);
+                    drydock_explain::findings::SERVICE.clone_into(&mut resource_type);
                 }
                 for id in resource.ids() {
                     index.resources.insert((resource_type.clone(), id), (&stack.name, resource));

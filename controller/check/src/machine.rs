@@ -16,7 +16,7 @@ const MACHINE_DIFFERS: Rule = Rule {
 };
 
 pub(crate) const MACHINE_FAULT: Rule = Rule {
-    name: drydock_words::findings::MACHINE_FAULT,
+    name: drydock_explain::findings::MACHINE_FAULT,
     meaning: "This machine or its container engine keeps tasks from working.",
     consequence: Consequence::Unspecified,
     aws_errors: &[],

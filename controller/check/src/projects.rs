@@ -4,9 +4,9 @@
 use std::collections::BTreeMap;
 
 use drydock_cloudformation::Outline;
+use drydock_explain::findings::resources;
 use drydock_kit::State;
 use drydock_proto::control::{Coverage, DeclaredResource, Doubt, ProjectFacts, Respect};
-use drydock_words::findings::resources;
 
 use crate::offline::{Doubts, Names, UNKNOWN};
 use crate::report::doubt;

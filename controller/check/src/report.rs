@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+pub use drydock_explain::findings::{describe, is_failure};
 use drydock_kit::Premise;
 use drydock_proto::control::{BrokenLink, Consequence, Finding, FindingResource, Verdict};
-pub use drydock_words::findings::{describe, is_failure};
 
 use crate::offline::Doubts;
 

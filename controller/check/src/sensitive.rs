@@ -1,8 +1,8 @@
 //! Collects the values that a cluster's findings must not show.
 
 use drydock_cloudformation::{Keys, hidden_values_of_stacks};
+use drydock_explain::mask::Mask;
 use drydock_kit::{Keyring, Query, State};
-use drydock_words::mask::Mask;
 
 /// The sensitive values of all projects, and the NoEcho values and resolved references of the stacks in these regions.
 #[must_use]

@@ -2,10 +2,10 @@
 
 use drydock_check::live::{self, Facts};
 use drydock_check::{Finding, Report, Verdict, dismissal};
+use drydock_explain::findings::in_full;
 use drydock_model::reasons::LocalCause;
 use drydock_proto::control::{CheckRequest, Dismissal};
 use drydock_state::query::Survey;
-use drydock_words::findings::in_full;
 use serde_json::{Value, json};
 
 use crate::support::{Deployed, SHOP, deploy, stack};

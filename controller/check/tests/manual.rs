@@ -43,7 +43,7 @@ fn the_readme_shows_the_only_finding_of_its_example() {
     let mut findings = crate::support::deploy(include_str!("../../../examples/check/shop.yaml")).findings();
     assert_eq!(findings.len(), 1, "{findings:#?}");
     findings[0].resource.as_mut().unwrap().file = file.to_owned();
-    let printed = drydock_words::findings::in_full(&findings[0]);
+    let printed = drydock_explain::findings::in_full(&findings[0]);
     let readme = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../README.md")).unwrap();
     let (_, shown) = readme.split_once(&format!("$ drydock check -f {file}\n")).unwrap();
     for excerpt in shown.lines().take_while(|line| *line != "```") {

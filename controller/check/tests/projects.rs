@@ -127,7 +127,7 @@ fn declarations_place_and_name_the_resources_of_findings() {
     });
     let (findings, service) =
         check(&deployed, ProjectFacts { declarations: declarations.collect(), ..Default::default() });
-    let text = findings.iter().flat_map(drydock_words::findings::in_full).collect::<Vec<_>>().join("\n");
+    let text = findings.iter().flat_map(drydock_explain::findings::in_full).collect::<Vec<_>>().join("\n");
     for part in [
         "role module.app.aws_iam_role.run (main.tf:3)",
         "security group aws_security_group.tasks (main.tf:4)",

@@ -188,7 +188,7 @@ impl Address {
 
     /// The page of the task with this ARN.
     pub(crate) fn of_task(arn: &str) -> Self {
-        let task = drydock_words::short::name_of(arn).to_owned();
+        let task = drydock_explain::short::name_of(arn).to_owned();
         Self { cluster: said(cluster_in(arn)), task, ..Self::of(Screen::Task) }
     }
 

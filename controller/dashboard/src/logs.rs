@@ -3,14 +3,14 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use drydock_explain::failure::{LOG_LINES, has_log, to_blame};
+use drydock_explain::fit;
+use drydock_explain::short::instant;
 use drydock_proto::control::{GetLogsRequest, LogLine, TaskFailure};
 use drydock_proto::ecs::Task;
 use drydock_proto::logs::{FilterLogEventsRequest, FilteredLogEvent};
 use drydock_state::Millis;
 use drydock_state::query::timestamp;
-use drydock_words::failure::{LOG_LINES, has_log, to_blame};
-use drydock_words::fit;
-use drydock_words::short::instant;
 
 use crate::address::{cluster_in, region_in};
 use crate::limits::{LOG_LINE_CHARS_MAX, LOG_LINES_MAX, LOG_LINES_SEARCHED_MAX, SEARCH_GROUP_HOURS};

@@ -1,9 +1,9 @@
 //! A page as a whole: the frame around a screen, and the files that it loads.
 
+use drydock_explain::short::sentence;
 use drydock_proto::agent::Usages;
 use drydock_proto::control::{ListenerPlace, LocalActivities, StatusResponse};
 use drydock_state::query::component::Category;
-use drydock_words::short::sentence;
 use maud::{DOCTYPE, Html, html};
 
 use crate::address::{Address, Screen, within_region};

@@ -1,9 +1,9 @@
 //! What several screens are made of. maud escapes every text that is put in; links come from [`Address`] alone.
 
+use drydock_explain::fit;
+use drydock_explain::short::{clock, short_id, since, tasks, times};
 use drydock_model::requests::clusters::DEFAULT_CLUSTER;
 use drydock_proto::control::LogLine;
-use drydock_words::fit;
-use drydock_words::short::{clock, short_id, since, tasks, times};
 use maud::{Html, html};
 use prost_types::Timestamp;
 
@@ -193,7 +193,7 @@ pub(crate) fn service_tabs(cluster: &str, name: &str, here: Screen) -> Html {
     }
 }
 
-/// Lines of [`drydock_words`]: items and what is indented below them keep their shape.
+/// Lines of [`drydock_explain`]: items and what is indented below them keep their shape.
 pub(crate) fn sentences<'a>(lines: impl IntoIterator<Item = &'a str>) -> Html {
     html! {
         @for line in lines {

@@ -1,12 +1,12 @@
 //! The buttons that roll a service back: which deployments they offer, and the requests that they stand for.
 
+use drydock_explain::rollback::{before, express_path, restore};
 use drydock_model::status::{ServiceDeploymentStatus, ServiceStatus, TaskDefinitionStatus};
 use drydock_proto::ecs::{
     ServiceRevision, StopServiceDeploymentRequest, StopServiceDeploymentStopType, UpdateServiceRequest,
 };
 use drydock_state::query::Arns;
 use drydock_state::row::{ClusterRow, DeploymentRow, ServiceRow};
-use drydock_words::rollback::{before, express_path, restore};
 
 use crate::action::Write;
 use crate::gather::PageContext;

@@ -1,11 +1,11 @@
 //! Status badges, and the logs that explain a problem.
 
+use drydock_explain::findings::ONLY_RECORDED;
+use drydock_explain::service::{given_up, waited_for};
+use drydock_explain::trouble::Trouble;
 use drydock_proto::control::{ExplainServiceResponse, Finding, Verdict};
 use drydock_proto::ecs::DeploymentRolloutState;
 use drydock_state::query::component::{Component, Condition};
-use drydock_words::findings::ONLY_RECORDED;
-use drydock_words::service::{given_up, waited_for};
-use drydock_words::trouble::Trouble;
 use maud::{Html, Output, ToHtml, html};
 
 use crate::logs::Wish;

@@ -5,9 +5,9 @@ use drydock_dashboard::patch::Patcher;
 use drydock_dashboard::screens::logs::Stream;
 use drydock_dashboard::screens::search::{LogGroup, Search};
 use drydock_dashboard::{Address, Beside, Page, Screen, View};
+use drydock_explain::difference::between;
 use drydock_proto::control::LogLine;
 use drydock_state::query::timestamp;
-use drydock_words::difference::between;
 use serde_json::{Value, json};
 
 use crate::views::{message, page, task};
@@ -87,7 +87,7 @@ fn items_with_names_are_compared_by_them() {
     let of = |environment: Value, command: Value| json!({ "containers": [{ "name": "app", "environment": environment, "command": command }] });
     let before = of(json!([{ "name": "B", "value": "1" }, { "name": "C", "value": "1" }]), json!(["run"]));
     let after = of(json!([{ "name": "A", "value": "2" }, { "name": "B", "value": "1" }]), json!(["run", "-v"]));
-    let told = |one: drydock_words::difference::Difference| {
+    let told = |one: drydock_explain::difference::Difference| {
         format!("{}: {} > {}", one.path, one.before.unwrap_or_default(), one.after.unwrap_or_default())
     };
     let expected = [

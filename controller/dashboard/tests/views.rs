@@ -14,6 +14,8 @@ use drydock_dashboard::screens::task::Task;
 use drydock_dashboard::screens::traces::Trace;
 use drydock_dashboard::screens::{Phase, Square, Squares};
 use drydock_dashboard::{Address, Beside, Obstacle, Page, Screen, Status, View};
+use drydock_explain::address::Targets;
+use drydock_explain::difference::between;
 use drydock_proto::control::{
     ExplainServiceResponse, Finding, HeldTraffic, LocalActivities, LocalActivity, LocalBuild, LocalBuildStatus, LogLine,
 };
@@ -21,8 +23,6 @@ use drydock_proto::ecs::DeploymentRolloutState;
 use drydock_proto::edge::Span;
 use drydock_state::query::component::{Component, Condition};
 use drydock_state::query::timestamp;
-use drydock_words::address::Targets;
-use drydock_words::difference::between;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 

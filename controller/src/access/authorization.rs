@@ -4,13 +4,13 @@ use drydock_access::roles::{self, is_among};
 use drydock_access::{agents, denied};
 use drydock_check::Account;
 use drydock_check::permissions::claimed_denial;
-use drydock_controller_hooks::codedeploy::deployed_definition;
-use drydock_controller_hooks::host::caller::{Caller, Rights};
 use drydock_kit::Query;
 use drydock_kit::authorization::Permission;
 use drydock_model::error::AwsError;
 use drydock_proto::control::Origin;
 use drydock_requests::Request;
+use drydock_service_io::codedeploy::deployed_definition;
+use drydock_service_io::host::caller::{Caller, Rights};
 
 use super::{automation, host_access, task_roles};
 use crate::core::Core;

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::task::{Context, Poll, ready};
 
 use drydock_access::{MemberRow, users};
-use drydock_controller_hooks::host::caller::Caller;
+use drydock_service_io::host::caller::Caller;
 use drydock_tls::local_users::{self, Stranger};
 use drydock_tls::{Name, PROCESS, Role, Stream};
 use futures_util::future::{BoxFuture, Fuse, FusedFuture as _};

@@ -1,7 +1,7 @@
 //! The access of a caller whose request lasts: a session of ECS Exec, or a long poll on the AWS port.
 
 use drydock_access::{members, users};
-use drydock_controller_hooks::host::caller::{Caller, Rights};
+use drydock_service_io::host::caller::{Caller, Rights};
 
 use crate::core::Core;
 use crate::limits::ACCESS_CHECK_EVERY;
@@ -41,7 +41,7 @@ impl Grant {
     pub(crate) async fn ended(&self, core: &Core) {
         core.access.enabled.cancelled().await;
         while self.holds(core).await {
-            drydock_controller_hooks::host::rounds::pause(ACCESS_CHECK_EVERY).await;
+            drydock_service_io::host::rounds::pause(ACCESS_CHECK_EVERY).await;
         }
     }
 }

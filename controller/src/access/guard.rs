@@ -9,9 +9,9 @@ use std::task::{Context, Poll};
 
 use drydock_access::MemberRow;
 use drydock_access::roles::Audience;
-use drydock_controller_hooks::host::caller::{Caller, Rights};
-use drydock_controller_hooks::host::errors::ApiError;
 use drydock_kit::authorization::Permission;
+use drydock_service_io::host::caller::{Caller, Rights};
+use drydock_service_io::host::errors::ApiError;
 use drydock_tls::{Name, Role};
 use futures_util::future::{BoxFuture, Either};
 use http::request::Parts;

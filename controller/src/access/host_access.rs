@@ -5,7 +5,6 @@
 
 use drydock_access::roles::{EXEC, Role};
 use drydock_access::users;
-use drydock_controller_hooks::host::caller::{Caller, Rights};
 use drydock_kit::authorization::Permission;
 use drydock_kit::resources::{self, items};
 use drydock_kit::{Query, State};
@@ -13,6 +12,7 @@ use drydock_model::arn::short_name;
 use drydock_model::{local, managed};
 use drydock_proto::control::User;
 use drydock_proto::ecs::{DescribeServicesRequest, DescribeTaskDefinitionRequest, TaskDefinition};
+use drydock_service_io::host::caller::{Caller, Rights};
 use serde_json::{Value, json};
 
 use super::authorization::Objection;

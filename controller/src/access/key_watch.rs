@@ -3,8 +3,8 @@
 //! key most of them have.
 
 use drydock_consensus::Role;
-use drydock_controller_hooks::host::vault::key_of;
 use drydock_leader::keys::Keys;
+use drydock_service_io::host::vault::key_of;
 
 use crate::core::Core;
 use crate::membership::peer_watch::PeerReport;

@@ -8,7 +8,7 @@ use std::convert::Infallible;
 use std::time::Duration;
 
 use drydock_access::Trust;
-use drydock_controller_hooks::host::errors::ApiError;
+use drydock_service_io::host::errors::ApiError;
 use drydock_state::Millis;
 use drydock_tls::PROCESS;
 use tokio::sync::{Notify, watch};
@@ -144,7 +144,7 @@ impl Core {
             }
             standing.send_replace(Standing::Confirmed(asked_at));
             tokio::select! {
-                () = drydock_controller_hooks::host::rounds::pause(ACCESS_CHECK_EVERY) => {}
+                () = drydock_service_io::host::rounds::pause(ACCESS_CHECK_EVERY) => {}
                 () = demand.notified() => {}
             }
         }

@@ -3,8 +3,8 @@
 
 use ctutils::CtEq as _;
 use drydock_access::users;
-use drydock_controller_hooks::host::caller::{Caller, Rights};
-use drydock_controller_hooks::host::view::Version;
+use drydock_service_io::host::caller::{Caller, Rights};
+use drydock_service_io::host::view::Version;
 
 /// An access key whose secret was verified.
 pub(super) struct Login {

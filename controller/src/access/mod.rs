@@ -21,11 +21,11 @@ use std::time::Duration;
 
 use ctutils::CtEq as _;
 use drydock_access::{AccessChange, Change, Trust, users};
-use drydock_controller_hooks::host::caller::Caller;
-use drydock_controller_hooks::host::errors::ApiError;
 use drydock_model::error::Origin;
 use drydock_model::error::{AwsError, ExceptionName};
 use drydock_proto::control::{EnrolResponse, User};
+use drydock_service_io::host::caller::Caller;
+use drydock_service_io::host::errors::ApiError;
 use drydock_state::Outcome;
 use drydock_state::row::Sealed;
 use drydock_tls::authority::{Authority, CertificateContents, SEED_BYTES};

@@ -7,10 +7,10 @@ use std::path::Path;
 use std::sync::Arc;
 
 use drydock_access::{Change, Trust};
-use drydock_controller_hooks::host::caller::Caller;
-use drydock_controller_hooks::host::errors::ApiError;
 use drydock_model::text_file;
 use drydock_proto::ecs::CreateClusterRequest;
+use drydock_service_io::host::caller::Caller;
+use drydock_service_io::host::errors::ApiError;
 use drydock_tls::{CREDENTIALS_FILE, Enrolment, Name, PROCESS, Role, write_private};
 
 use super::internal;
@@ -102,7 +102,7 @@ pub(crate) async fn keep(core: &Arc<Core>, config: &Config) -> Infallible {
                 std::sync::atomic::Ordering::Relaxed,
             );
         }
-        drydock_controller_hooks::host::rounds::pause(ACCESS_CHECK_EVERY).await;
+        drydock_service_io::host::rounds::pause(ACCESS_CHECK_EVERY).await;
     }
 }
 

@@ -6,7 +6,6 @@ use drydock_access::roles::is_among;
 use drydock_access::{Change, Denial, Trust, agents, denials, members};
 use drydock_check::Account;
 use drydock_check::permissions::{Attempt, first_lack};
-use drydock_controller_hooks::host::caller::{Caller, Rights};
 use drydock_kit::Query;
 use drydock_kit::authorization::Permission;
 use drydock_model::account_settings;
@@ -14,6 +13,7 @@ use drydock_model::arn::{Scope, short_name};
 use drydock_policy::Context;
 use drydock_proto::control::MissingPermission;
 use drydock_proto::raft::{Measurements, ObservedCall};
+use drydock_service_io::host::caller::{Caller, Rights};
 use drydock_state::{DefinitionKey, State, TaskKey};
 
 use super::authorization::Objection;

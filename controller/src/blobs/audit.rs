@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use drydock_consensus::RaftId;
 use drydock_consensus::membership::MemberChange;
-use drydock_controller_hooks::host::errors::ApiError;
 use drydock_leader::copies::Missing;
 use drydock_proto::raft::ListMissingRequest;
 use drydock_proto::raft::blobs_client::BlobsClient;
+use drydock_service_io::host::errors::ApiError;
 use futures_util::future::join_all;
 use futures_util::{StreamExt as _, stream};
 use tokio::sync::oneshot;

@@ -7,8 +7,8 @@ use std::sync::Arc;
 
 use drydock_consensus::Cipher;
 use drydock_consensus::snapshot::archive::Unpacking;
-use drydock_controller_hooks::host::blobs::BlobError;
 use drydock_proto::control::BackupBlobPart;
+use drydock_service_io::host::blobs::BlobError;
 use futures_util::stream::{self, BoxStream, StreamExt as _, TryStreamExt as _};
 use prost::Message as _;
 use sha2::{Digest as _, Sha256};

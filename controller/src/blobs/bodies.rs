@@ -8,9 +8,9 @@ use std::time::Duration;
 
 use drydock_consensus::StoreError;
 use drydock_consensus::log_store::Vigil;
-use drydock_controller_hooks::host::view::Version;
-use drydock_controller_hooks::limits::PROBLEMS_OF_A_KIND_MAX;
 use drydock_proto::raft::{BodyRequest, BodyResponse};
+use drydock_service_io::host::view::Version;
+use drydock_service_io::limits::PROBLEMS_OF_A_KIND_MAX;
 use drydock_state::row::DocumentRow;
 use drydock_state::{DocumentKey, KindName, ScopeId, State};
 use tokio::time::{Instant, sleep, timeout};
@@ -120,7 +120,7 @@ async fn attempt(core: &Core) -> Vec<String> {
 }
 
 impl Core {
-    /// See [`drydock_controller_hooks::Host::await_repairs`].
+    /// See [`drydock_service_io::Host::await_repairs`].
     pub(crate) async fn await_repair_attempt(&self) {
         let mut attempts = self.repairs.attempts.subscribe();
         self.repairs.damage_found.notify_one();

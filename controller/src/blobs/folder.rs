@@ -14,9 +14,9 @@ use std::time::{Duration, SystemTime};
 
 use bytes::{Bytes, BytesMut};
 use drydock_consensus::cipher::{Cipher, Mark, SealedFile};
-use drydock_controller_hooks::host::blobs::BlobError;
 use drydock_kit::blobs::{BLOB_BYTES_MAX, Blob};
 use drydock_kit::hex;
+use drydock_service_io::host::blobs::BlobError;
 use rustix::io::Errno;
 use sha2::{Digest as _, Sha256};
 use tokio::sync::Notify;

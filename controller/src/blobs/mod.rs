@@ -22,8 +22,8 @@ use std::sync::{Arc, Mutex, Weak};
 
 use bytes::Bytes;
 use drydock_consensus::Cipher;
-use drydock_controller_hooks::host::blobs::{BlobError, Kept};
 use drydock_kit::blobs::Blob;
+use drydock_service_io::host::blobs::{BlobError, Kept};
 use folder::{Folder, Incoming};
 use futures_util::{Stream, StreamExt as _, TryStreamExt as _, stream};
 use tokio::sync::RwLock;

@@ -6,13 +6,13 @@ use std::sync::{Arc, PoisonError};
 
 use bytes::Bytes;
 use drydock_consensus::RaftId;
-use drydock_controller_hooks::host::blobs::{BlobError, Kept};
 use drydock_leader::copies;
 use drydock_proto::raft::blobs_client::BlobsClient;
 use drydock_proto::raft::blobs_server::Blobs;
 use drydock_proto::raft::{
     BlobKept, BlobPart, BlobRequest, BodyRequest, BodyResponse, ListMissingRequest, MissingBlobs,
 };
+use drydock_service_io::host::blobs::{BlobError, Kept};
 use futures_util::stream::{self, BoxStream, FuturesUnordered};
 use futures_util::{StreamExt as _, TryStreamExt as _};
 use tonic::transport::Channel;

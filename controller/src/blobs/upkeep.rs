@@ -7,9 +7,9 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use drydock_consensus::RaftId;
-use drydock_controller_hooks::host::blobs::BlobError;
-use drydock_controller_hooks::host::view::Version;
-use drydock_controller_hooks::limits::PROBLEMS_OF_A_KIND_MAX;
+use drydock_service_io::host::blobs::BlobError;
+use drydock_service_io::host::view::Version;
+use drydock_service_io::limits::PROBLEMS_OF_A_KIND_MAX;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use tokio::time::Instant;
 

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
-use drydock_controller_hooks::holds;
 use drydock_proto::control::{LocalActivities, LocalActivity};
+use drydock_service_io::holds;
 use drydock_state::State;
 
 use crate::core::Core;

@@ -6,8 +6,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use drydock_access::denials;
-use drydock_controller_hooks::cloudwatch::CloudWatch;
-use drydock_controller_hooks::host::view::Version;
 use drydock_model::arn::Scope;
 use drydock_model::error::AwsError;
 use drydock_model::error::Origin;
@@ -18,6 +16,8 @@ use drydock_proto::control::{self, TaskWaitKind, WaitKind};
 use drydock_proto::ecs::{self, LaunchType};
 use drydock_reconcile::place::Unplaced;
 use drydock_reconcile::{Cause, Decider, Dependency, Ending, Leaver, Shortage, TaskFailure, TaskWait, Wait};
+use drydock_service_io::cloudwatch::CloudWatch;
+use drydock_service_io::host::view::Version;
 use drydock_services::machines_api::{DescribeManagedFleetRequest, ManagedFleet};
 use drydock_state::query::{Arns, Query, Survey, health, rollout_state, timestamp};
 use drydock_state::row::{ClusterRow, DeploymentRow, ServiceRow, TaskRow};

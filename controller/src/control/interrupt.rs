@@ -1,12 +1,12 @@
 //! A Spot interruption that is triggered by hand: carried out by the leader, as AWS would do it (rule 2.4).
 
 use drydock_consensus::Role;
-use drydock_controller_hooks::host::answers::unexpected;
-use drydock_controller_hooks::host::caller::Caller;
-use drydock_controller_hooks::host::errors::ApiError;
-use drydock_controller_hooks::host::leadership::Leadership;
 use drydock_model::arn::{Scope, is_region_name};
 use drydock_proto::{control, ecs};
+use drydock_service_io::host::answers::unexpected;
+use drydock_service_io::host::caller::Caller;
+use drydock_service_io::host::errors::ApiError;
+use drydock_service_io::host::leadership::Leadership;
 use drydock_state::command::InterruptTask;
 use drydock_state::query::Query;
 use drydock_state::{Command, Outcome};

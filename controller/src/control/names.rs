@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use drydock_consensus::Role;
-use drydock_controller_hooks::host::answers::unexpected;
-use drydock_controller_hooks::host::errors::ApiError;
-use drydock_controller_hooks::host::leadership::Leadership;
 use drydock_model::cidr::{Cidr, NotACidr};
 use drydock_model::error::AwsError;
 use drydock_model::error::Origin::Gap;
 use drydock_model::security_group::{ALL_PORTS, Ingress, Source};
 use drydock_proto::control;
+use drydock_service_io::host::answers::unexpected;
+use drydock_service_io::host::errors::ApiError;
+use drydock_service_io::host::leadership::Leadership;
 use drydock_state::row::{Names, Subnet};
 use drydock_state::{Command, Outcome, State};
 

@@ -6,14 +6,14 @@ use drydock_access::local_projects;
 use drydock_access::outside::Policies;
 use drydock_check::network::outside::mentions;
 use drydock_check::{Account, Unreadable};
-use drydock_controller_hooks::host::caller::Caller;
-use drydock_controller_hooks::host::errors::ApiError;
-use drydock_controller_hooks::{holds, lambda, mail, outbox};
 use drydock_kit::Query;
 use drydock_proto::agent::observation::Fact;
 use drydock_proto::control::{
     DeleteLocalProjectRequest, DescribeOutsideRequest, DescribeOutsideResponse, OutsideMention, RegistryLogin,
 };
+use drydock_service_io::host::caller::Caller;
+use drydock_service_io::host::errors::ApiError;
+use drydock_service_io::{holds, lambda, mail, outbox};
 use prost::Message as _;
 
 use super::findings::Examination;

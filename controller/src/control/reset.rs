@@ -2,9 +2,9 @@
 //! whether it is allowed is the business of the port that is asked.
 
 use drydock_consensus::Role;
-use drydock_controller_hooks::host::answers::unexpected;
-use drydock_controller_hooks::host::errors::ApiError;
-use drydock_controller_hooks::host::leadership::Leadership;
+use drydock_service_io::host::answers::unexpected;
+use drydock_service_io::host::errors::ApiError;
+use drydock_service_io::host::leadership::Leadership;
 use drydock_state::{Command, Outcome};
 
 use crate::core::Core;

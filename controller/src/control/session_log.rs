@@ -3,11 +3,11 @@
 
 use std::sync::Arc;
 
-use drydock_controller_hooks::host::caller::Caller;
-use drydock_controller_hooks::host::errors::ApiError;
 use drydock_proto::control::exec_output::Item;
 use drydock_proto::logs::{CreateLogStreamRequest, InputLogEvent, PutLogEventsRequest};
 use drydock_requests::{Request, logs};
+use drydock_service_io::host::caller::Caller;
+use drydock_service_io::host::errors::ApiError;
 use drydock_state::query::SessionLog;
 use futures_util::StreamExt as _;
 use tokio::sync::mpsc;

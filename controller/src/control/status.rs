@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use drydock_consensus::{RaftId, Role};
-use drydock_controller_hooks::host::clock::apart;
 use drydock_kit::table;
 use drydock_leader::keys::Keys;
 use drydock_proto::control::{ClusterDelays, Controller, ControllerRole, ServiceProblem, StatusResponse};
 use drydock_proto::raft::{IdentifyRequest, IdentifyResponse, SecretsKeys};
+use drydock_service_io::host::clock::apart;
 
 use crate::access::automation;
 use crate::access::key_watch::told_by;
@@ -153,7 +153,7 @@ impl Core {
     pub(crate) fn service_problems(&self, mut problems: Vec<ServiceProblem>) -> Vec<ServiceProblem> {
         let state = &self.view.now().state;
         problems.extend(state.service_problems(self.clock.now_ms()));
-        problems.extend(drydock_controller_hooks::holds::problems(self));
+        problems.extend(drydock_service_io::holds::problems(self));
         problems.extend(super::agent_disks::problems(state));
         problems.extend(automation::problems(state, &self.scope, self.clock.now_ms()));
         drydock_check::dismissal::accept_losses(&mut problems, &drydock_access::dismissals::list(state));

@@ -3,9 +3,9 @@
 use std::path::{Path, PathBuf};
 
 use drydock_consensus::snapshot::envelope::{Encrypting, FileKey};
-use drydock_controller_hooks::host::vault::Vault;
 use drydock_proto::control::{BackupEncryption, BackupHeader};
 use drydock_proto::state::{Chunk, Header, chunk};
+use drydock_service_io::host::vault::Vault;
 use prost::Message as _;
 use tonic::Status;
 

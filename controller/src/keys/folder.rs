@@ -5,7 +5,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use drydock_consensus::Cipher;
-use drydock_controller_hooks::host::vault::{Vault, VaultError};
+use drydock_service_io::host::vault::{Vault, VaultError};
 use serde::{Deserialize, Serialize};
 
 const FILE: &str = "encryption.json";

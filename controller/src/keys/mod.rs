@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use drydock_consensus::Cipher;
-use drydock_controller_hooks::host::vault::{Vault, VaultError, make_secrets_key};
+use drydock_service_io::host::vault::{Vault, VaultError, make_secrets_key};
 use rustix::io::Errno;
 use tokio::sync::Notify;
 

@@ -2,9 +2,9 @@
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use drydock_controller_hooks::host::incidents::Lasting;
-use drydock_controller_hooks::host::vault::{Vault, VaultError};
 use drydock_proto::control::ServiceProblem;
+use drydock_service_io::host::incidents::Lasting;
+use drydock_service_io::host::vault::{Vault, VaultError};
 use drydock_state::damage::DAMAGE;
 
 use crate::config::KEY_RESCUED;

@@ -4,11 +4,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use drydock_controller_hooks::storage::images;
 use drydock_model::observations::{AGE_MAX_MS, Ledger};
 use drydock_proto::agent::controller_message::Message;
 use drydock_proto::agent::observation::Fact;
 use drydock_proto::agent::{Evidence, Gap, Observation, Observations, Observe, RegistryImage};
+use drydock_service_io::storage::images;
 use drydock_state::{InstanceKey, State};
 use futures_util::StreamExt as _;
 use prost::Message as _;

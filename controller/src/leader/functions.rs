@@ -5,9 +5,9 @@
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use drydock_controller_hooks::lambda::lifecycle::call;
 use drydock_leader::{Fate, Proposal};
 use drydock_model::functions::function;
+use drydock_service_io::lambda::lifecycle::call;
 use drydock_state::key::Key;
 use drydock_state::plan::{Plan, SetDeployment};
 use drydock_state::row::{DeploymentRow, HookFunction, HookRow, HookStatus};

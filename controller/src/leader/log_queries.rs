@@ -4,10 +4,10 @@
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use drydock_controller_hooks::host::errors::ApiError;
 use drydock_proto::agent::controller_message::Message;
 use drydock_proto::agent::log_query::Query;
 use drydock_proto::agent::{LogAnswer, LogEvent, LogQuery};
+use drydock_service_io::host::errors::ApiError;
 use drydock_state::InstanceKey;
 use tokio::sync::oneshot;
 

@@ -18,14 +18,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use drydock_consensus::Role;
-use drydock_controller_hooks::host::answers::Proposed;
-use drydock_controller_hooks::host::errors::ApiError;
-use drydock_controller_hooks::host::leadership::Leadership;
 use drydock_leader::checkpoints::Checkpoints;
 use drydock_leader::opening::{self, Given, Opening, Quotas};
 use drydock_leader::reconciler::Reconciler;
 use drydock_leader::{Fate, Moment, Proposal, Sight};
 use drydock_model::managed::Engines;
+use drydock_service_io::host::answers::Proposed;
+use drydock_service_io::host::errors::ApiError;
+use drydock_service_io::host::leadership::Leadership;
 use evidence::Observers;
 use functions::Functions;
 use futures_util::FutureExt as _;

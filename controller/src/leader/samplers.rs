@@ -1,4 +1,4 @@
-//! Asks agents for the samples of their containers, and collects the responses for [`drydock_controller_hooks::cloudwatch`].
+//! Asks agents for the samples of their containers, and collects the responses for [`drydock_service_io::cloudwatch`].
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};

@@ -7,9 +7,6 @@ use drydock_access::dismissals::{DISMISS, RESTORE};
 use drydock_access::{facts, local_projects, outside};
 use drydock_consensus::membership::MemberChange;
 use drydock_consensus::{ConfError, RaftId, TransferError};
-use drydock_controller_hooks::host::caller::Caller;
-use drydock_controller_hooks::host::errors::ApiError;
-use drydock_controller_hooks::host::leadership::Where;
 use drydock_proto::agent::UsagesWanted;
 use drydock_proto::control::control_client::ControlClient;
 use drydock_proto::control::{
@@ -17,6 +14,9 @@ use drydock_proto::control::{
     PutNamesRequest, PutNamesResponse, RemoveControllerRequest, RemoveControllerResponse, TransferLeadershipRequest,
     TransferLeadershipResponse,
 };
+use drydock_service_io::host::caller::Caller;
+use drydock_service_io::host::errors::ApiError;
+use drydock_service_io::host::leadership::Where;
 use futures_util::FutureExt as _;
 use futures_util::future::join_all;
 use prost::Message;

@@ -44,7 +44,7 @@ pub(crate) async fn follow_state(core: &Core) -> Infallible {
         if core.leaderships.now().role != Role::Leader {
             core.clock.see(core.view.now().state.now());
         }
-        drydock_controller_hooks::host::rounds::pause(STATE_TIME_LOOK).await;
+        drydock_service_io::host::rounds::pause(STATE_TIME_LOOK).await;
     }
 }
 

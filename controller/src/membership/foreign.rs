@@ -61,7 +61,7 @@ pub(crate) async fn found(core: &Arc<Core>, named: &Named) -> Stranger {
     let (mut leaderless_since, mut is_first) = (Instant::now(), true);
     loop {
         if !std::mem::take(&mut is_first) {
-            drydock_controller_hooks::host::rounds::pause(FOREIGN_LOOK).await;
+            drydock_service_io::host::rounds::pause(FOREIGN_LOOK).await;
         }
         let members = core.directory.now();
         let alone = members.by_id.values().filter(|member| member.votes).count() == 1;

@@ -4,8 +4,8 @@
 use std::convert::Infallible;
 
 use drydock_consensus::{RaftId, Role};
-use drydock_controller_hooks::host::errors::ApiError;
 use drydock_proto::raft::IdentifyRequest;
+use drydock_service_io::host::errors::ApiError;
 use drydock_state::command::SCHEMA;
 use futures_util::future::join_all;
 use tokio::time::{Instant, timeout};

@@ -1,7 +1,7 @@
 //! What comes from a release before the previous one. Its data is migrated before anything is served or decided, and its processes are
 //! refused and told to upgrade.
 
-use drydock_controller_hooks::host::errors::ApiError;
+use drydock_service_io::host::errors::ApiError;
 use drydock_state::Command;
 use semver::Version;
 

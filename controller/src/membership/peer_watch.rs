@@ -3,9 +3,9 @@
 use std::convert::Infallible;
 
 use drydock_consensus::Role;
-use drydock_controller_hooks::host::clock::apart;
 use drydock_leader::keys::Keys;
 use drydock_proto::raft::{IdentifyRequest, IdentifyResponse};
+use drydock_service_io::host::clock::apart;
 use drydock_state::Millis;
 use drydock_state::command::SCHEMA_SEALED;
 use futures_util::FutureExt as _;
@@ -40,7 +40,7 @@ pub(crate) async fn watch(core: &Core) -> Infallible {
         let is_calm = core.one_machine && !core.vault.is_empty() && told.len() + 1 == core.directory.now().voters();
         // The sender lives as long as the core.
         tokio::select! {
-            () = drydock_controller_hooks::host::rounds::pause(if is_calm { ONE_MACHINE_PEERS_LOOK } else { PEERS_LOOK }) => {}
+            () = drydock_service_io::host::rounds::pause(if is_calm { ONE_MACHINE_PEERS_LOOK } else { PEERS_LOOK }) => {}
             _ = leaderships.changed() => {}
             () = core.keys.arrived.notified() => {}
             // The disk is encrypted from then on.

@@ -21,9 +21,9 @@ use drydock_consensus::{
     Cipher, EntryRef, Fatal, Halt, Identity, Membership, RaftId, Role, SnapshotError, SnapshotSource, StateMachine,
     StoreError,
 };
-use drydock_controller_hooks::host::clock::{Clock, Clocks};
-use drydock_controller_hooks::host::vault::{self, Vault, VaultError};
 use drydock_proto::control::BackupHeader;
+use drydock_service_io::host::clock::{Clock, Clocks};
+use drydock_service_io::host::vault::{self, Vault, VaultError};
 use drydock_state::containment::Batch;
 use drydock_state::{ImportError, Millis, ScopeId, State};
 use drydock_tls::{CREDENTIALS_FILE, Credentials};

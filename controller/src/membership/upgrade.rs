@@ -3,12 +3,12 @@
 
 use std::sync::Arc;
 
-use drydock_controller_hooks::host::caller::Caller;
-use drydock_controller_hooks::host::errors::{ApiError, UPGRADE_FIRST};
-use drydock_controller_hooks::host::opaque::Opaque;
-use drydock_controller_hooks::host::view::Version;
 use drydock_model::error::AwsError;
 use drydock_proto::control::{FinishUpgradeResponse, Origin};
+use drydock_service_io::host::caller::Caller;
+use drydock_service_io::host::errors::{ApiError, UPGRADE_FIRST};
+use drydock_service_io::host::opaque::Opaque;
+use drydock_service_io::host::view::Version;
 use drydock_state::command::SCHEMA;
 use drydock_state::{Command, Envelope, Outcome, State};
 use futures_util::future::join_all;

@@ -15,8 +15,8 @@ mod service_connect;
 use std::sync::Arc;
 use std::time::Duration;
 
-use drydock_controller_hooks::host::clock::{Clock, Clocks};
-use drydock_controller_hooks::host::incidents;
+use drydock_service_io::host::clock::{Clock, Clocks};
+use drydock_service_io::host::incidents;
 use drydock_state::{Event, EventKind, Millis};
 use page::Page;
 use prometheus_client::encoding::text;

@@ -28,7 +28,7 @@ pub(crate) async fn tell(core: Arc<Core>, health: HealthReporter, stop: Cancella
         }
         tokio::select! {
             () = stop.cancelled() => {}
-            () = drydock_controller_hooks::host::rounds::pause(ROOM_LOOK) => {}
+            () = drydock_service_io::host::rounds::pause(ROOM_LOOK) => {}
             changed = leaderships.changed() => if changed.is_err() { return },
         }
     }

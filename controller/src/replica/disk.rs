@@ -50,7 +50,7 @@ impl Disk {
                     _ => {}
                 }
             }
-            drydock_controller_hooks::host::rounds::pause(ROOM_LOOK).await;
+            drydock_service_io::host::rounds::pause(ROOM_LOOK).await;
         }
     }
 }

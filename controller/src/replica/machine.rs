@@ -8,9 +8,9 @@ use drydock_bodies::{Bodies, own_snapshot, whole_snapshot};
 use drydock_consensus::{
     EntryRef, Halt, Membership, RaftId, Role, SnapshotError, SnapshotMeta, SnapshotSource, StateMachine,
 };
-use drydock_controller_hooks::host::invocations::Invocations;
-use drydock_controller_hooks::host::leadership::Leaderships;
-use drydock_controller_hooks::host::view::View;
+use drydock_service_io::host::invocations::Invocations;
+use drydock_service_io::host::leadership::Leaderships;
+use drydock_service_io::host::view::View;
 use drydock_state::bodies::BodyStore;
 use drydock_state::containment::Batch;
 use drydock_state::{Applied, DocumentKey, Event, Key, Outcome, State};

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use drydock_bodies::BodyFile;
 use drydock_consensus::{Identity, RaftId};
-use drydock_controller_hooks::host::incidents::Lasting;
 use drydock_proto::control::ServiceProblem;
+use drydock_service_io::host::incidents::Lasting;
 use drydock_state::damage::DAMAGE;
 use drydock_state::row::DocumentRow;
 use tokio::runtime::Handle;

@@ -1,9 +1,9 @@
 //! What a client says beside its request: its region, and how fresh a read must be. And what an answer says beside its message: which
 //! entry of the log it has seen.
 
-use drydock_controller_hooks::host::errors::ApiError;
 use drydock_model::arn::{Scope, is_region_name};
 use drydock_proto::metadata::{APPLIED_INDEX_KEY, CONSISTENCY_KEY, MIN_INDEX_KEY, REGION_KEY};
+use drydock_service_io::host::errors::ApiError;
 use tonic::metadata::{MetadataMap, MetadataValue};
 use tonic::{Code, Response};
 

@@ -1,5 +1,5 @@
 //! The path of a request, whichever port or timer it comes from. It names no service, and reaches each through
-//! [`drydock_controller_hooks::Hooks`].
+//! [`drydock_service_io::Hooks`].
 
 pub(crate) mod context;
 pub(crate) mod forward;

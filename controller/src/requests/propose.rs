@@ -5,13 +5,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
 use drydock_consensus::ProposeError;
-use drydock_controller_hooks::host::answers::Proposed;
-use drydock_controller_hooks::host::caller::Caller;
-use drydock_controller_hooks::host::errors::{ApiError, UPGRADE_FIRST};
-use drydock_controller_hooks::host::view::Version;
 use drydock_model::error::AwsError;
 use drydock_model::error::Origin;
 use drydock_proto::state::AuditedEnvelope;
+use drydock_service_io::host::answers::Proposed;
+use drydock_service_io::host::caller::Caller;
+use drydock_service_io::host::errors::{ApiError, UPGRADE_FIRST};
+use drydock_service_io::host::view::Version;
 use drydock_state::command::ENVELOPE_BYTES_MAX;
 use drydock_state::{Command, Envelope, Millis, Outcome, codec};
 use prost::Message as _;

@@ -3,17 +3,17 @@
 use std::sync::Arc;
 
 use drydock_access::masks;
-use drydock_controller_hooks::host::answers::Answer;
-use drydock_controller_hooks::host::caller::{Caller, Rights};
-use drydock_controller_hooks::host::damage::with_repairs;
-use drydock_controller_hooks::host::errors::ApiError;
-use drydock_controller_hooks::host::view::Version;
-use drydock_controller_hooks::{like_aws, restrictions};
 use drydock_kit::Origin;
 use drydock_kit::proto::recorded;
 use drydock_model::error::AwsError;
 use drydock_proto::elasticloadbalancingv2::DescribeRulesOutput;
 use drydock_requests::{Request, Response, references, ssm};
+use drydock_service_io::host::answers::Answer;
+use drydock_service_io::host::caller::{Caller, Rights};
+use drydock_service_io::host::damage::with_repairs;
+use drydock_service_io::host::errors::ApiError;
+use drydock_service_io::host::view::Version;
+use drydock_service_io::{like_aws, restrictions};
 use drydock_state::damage::reading;
 
 use crate::core::Core;

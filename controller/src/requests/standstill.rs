@@ -5,8 +5,8 @@ use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use drydock_controller_hooks::host::clock::Clock;
-use drydock_controller_hooks::host::errors::ApiError;
+use drydock_service_io::host::clock::Clock;
+use drydock_service_io::host::errors::ApiError;
 
 use crate::limits::{STANDSTILL_CLIENTS_MAX, STANDSTILL_LOOK};
 
@@ -40,7 +40,7 @@ impl Standstill {
     pub(crate) async fn watch(&self, clock: &Clock) -> Infallible {
         loop {
             drop(self.beat(clock));
-            drydock_controller_hooks::host::rounds::pause(STANDSTILL_LOOK).await;
+            drydock_service_io::host::rounds::pause(STANDSTILL_LOOK).await;
         }
     }
 

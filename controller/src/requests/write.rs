@@ -3,13 +3,13 @@
 //!
 //! The futures of the rarer branches are boxed, because every write would otherwise allocate and copy room for them.
 
-use drydock_controller_hooks::host::answers::{Answer, Proposed};
-use drydock_controller_hooks::host::caller::Caller;
-use drydock_controller_hooks::host::errors::{ApiError, UPGRADE_FIRST};
-use drydock_controller_hooks::host::invocations::Invocation;
-use drydock_controller_hooks::host::leadership::Where;
-use drydock_controller_hooks::{Client, Draft, restrictions};
 use drydock_requests::{Request, path};
+use drydock_service_io::host::answers::{Answer, Proposed};
+use drydock_service_io::host::caller::Caller;
+use drydock_service_io::host::errors::{ApiError, UPGRADE_FIRST};
+use drydock_service_io::host::invocations::Invocation;
+use drydock_service_io::host::leadership::Where;
+use drydock_service_io::{Client, Draft, restrictions};
 use drydock_services::ALL;
 use drydock_state::command::SCHEMA;
 use drydock_state::services::Services as _;

@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 
 use drydock_consensus::{Fatal, RaftId, StoreError};
-use drydock_controller_hooks::host::settings::ConfigError;
+use drydock_service_io::host::settings::ConfigError;
 
 use crate::config::KeysError;
 use crate::keys::folder::KeyError;

@@ -11,14 +11,14 @@ use drydock_consensus::log_store::Vigil;
 use drydock_consensus::{
     Cipher, Fatal, Handle, Identity, Membership, Node, NodeOptions, OnSync, RaftId, Start, StoreKind, TransferError,
 };
-use drydock_controller_hooks::Services;
-use drydock_controller_hooks::host::clock::Clock;
-use drydock_controller_hooks::host::leadership::Leaderships;
-use drydock_controller_hooks::host::opaque::Opaque;
-use drydock_controller_hooks::host::settings::ConfigError;
-use drydock_controller_hooks::host::view::View;
 use drydock_model::arn::Scope;
 use drydock_proto::control::AddControllerRequest;
+use drydock_service_io::Services;
+use drydock_service_io::host::clock::Clock;
+use drydock_service_io::host::leadership::Leaderships;
+use drydock_service_io::host::opaque::Opaque;
+use drydock_service_io::host::settings::ConfigError;
+use drydock_service_io::host::view::View;
 use drydock_state::Outcome;
 use tokio::net::TcpListener;
 use tokio::sync::oneshot;
@@ -484,7 +484,7 @@ impl Running {
 /// answer at all.
 async fn disk_lost(mut vigil: Vigil, bodies: &BodyFile) -> RunError {
     loop {
-        drydock_controller_hooks::host::rounds::pause(DISK_LOOK).await;
+        drydock_service_io::host::rounds::pause(DISK_LOOK).await;
         if let Some(fault) = bodies.fault() {
             return Fatal::from(fault).into();
         }

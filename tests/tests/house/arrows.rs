@@ -148,14 +148,14 @@ const TABLE: &[Row] = &[
         never: OUTSIDE,
     },
     Row {
-        krate: "drydock-words",
+        krate: "drydock-explain",
         ours: &["drydock-model"],
         others: Some(&["base64", "prost-types", "serde_json", "strsim"]),
         never: OUTSIDE,
     },
     Row {
         krate: "drydock-dashboard",
-        ours: &["drydock-reconcile", "drydock-words"],
+        ours: &["drydock-reconcile", "drydock-explain"],
         others: Some(&["form_urlencoded", "maud", "prost", "prost-types", "serde_json", "shlex"]),
         never: OUTSIDE,
     },
@@ -167,7 +167,7 @@ const TABLE: &[Row] = &[
     },
     Row {
         krate: "drydock-check",
-        ours: &["drydock-account", "drydock-leader", "drydock-requests", "drydock-services", "drydock-words"],
+        ours: &["drydock-account", "drydock-leader", "drydock-requests", "drydock-services", "drydock-explain"],
         others: Some(&["ipnet", "prost", "regex", "serde", "serde_json", "thiserror"]),
         never: OUTSIDE,
     },
@@ -180,7 +180,7 @@ const TABLE: &[Row] = &[
     Row { krate: "drydock-crypto", ours: &[], others: None, never: OUTSIDE },
     Row { krate: "drydock-consensus", ours: &[], others: None, never: &["bollard", "tonic", "tokio", "clap"] },
     Row {
-        krate: "drydock-controller-hooks",
+        krate: "drydock-service-io",
         ours: &[
             "drydock-crypto",
             "drydock-insights",
@@ -205,7 +205,7 @@ const TABLE: &[Row] = &[
     Row { krate: "drydock-programs", ours: &[], others: Some(&["tokio"]), never: OUTSIDE },
     Row {
         krate: "drydock-controller",
-        ours: &["drydock-bodies", "drydock-controller-hooks", "drydock-programs", "drydock-wire"],
+        ours: &["drydock-bodies", "drydock-service-io", "drydock-programs", "drydock-wire"],
         others: None,
         never: &["bollard", "clap"],
     },
@@ -263,7 +263,7 @@ const TABLE: &[Row] = &[
     },
     Row {
         krate: "drydock-client",
-        ours: &[SERVICE, "drydock-programs", "drydock-tls", "drydock-words"],
+        ours: &[SERVICE, "drydock-programs", "drydock-tls", "drydock-explain"],
         others: None,
         never: SERVERS,
     },
@@ -276,14 +276,9 @@ const TABLE: &[Row] = &[
     },
     Row { krate: "drydock-commands", ours: &["drydock-rehearsal"], others: None, never: &[] },
     Row { krate: "drydock-local", ours: &["drydock-commands", "drydock-project"], others: None, never: &[] },
-    Row { krate: "drydock-surroundings", ours: &["drydock-account", "drydock-client"], others: None, never: SERVERS },
-    Row {
-        krate: "drydock-terraform",
-        ours: &["drydock-project", "drydock-surroundings"],
-        others: None,
-        never: SERVERS,
-    },
-    Row { krate: "drydock-provider", ours: &["drydock-surroundings"], others: None, never: SERVERS },
+    Row { krate: "drydock-stand-ins", ours: &["drydock-account", "drydock-client"], others: None, never: SERVERS },
+    Row { krate: "drydock-terraform", ours: &["drydock-project", "drydock-stand-ins"], others: None, never: SERVERS },
+    Row { krate: "drydock-provider", ours: &["drydock-stand-ins"], others: None, never: SERVERS },
     Row {
         krate: "drydock-dev",
         ours: &["drydock-local", "drydock-provider", "drydock-terraform"],
@@ -448,7 +443,7 @@ fn the_shell_keeps_each_service_in_its_own_folder() {
     };
     assert!(names("controller/src").len() <= 20);
     let mut aws_services = names("controller/services");
-    aws_services.retain(|name| !["access", "all", "kit", "world"].contains(&name.as_str()));
+    aws_services.retain(|name| !["access", "all", "kit"].contains(&name.as_str()));
     let mut importers = Vec::new();
     for file in workspace::files(&[".rs"]).unwrap() {
         let Some(path) = file.path.strip_prefix("controller/src/") else { continue };
@@ -463,7 +458,7 @@ fn the_shell_keeps_each_service_in_its_own_folder() {
     }
     assert!(
         (1..=12).contains(&importers.len()),
-        "these files import an AWS service outside `controller/hooks`: {importers:#?}"
+        "these files import an AWS service outside `controller/service-io`: {importers:#?}"
     );
 }
 

@@ -6,7 +6,7 @@ use drydock_tests::workspace;
 /// The calls that lead to a command. The simulator's shell only adds its keyring.
 const STEPS: [&str; 5] = ["path::check(", "path::command(", "path::decide(", "decide(&Leader", "shell::decide("];
 /// The folders in `controller/services` that serve every request.
-const FOR_ALL_SERVICES: [&str; 4] = ["access", "all", "kit", "world"];
+const FOR_ALL_SERVICES: [&str; 3] = ["access", "all", "kit"];
 
 /// The ways in which code can name a service: by its package, its crate, or its variant of `Request`.
 fn names_of_services() -> Vec<String> {
@@ -36,9 +36,7 @@ fn no_caller_of_the_request_path_names_a_service() {
             callers.push(file.path);
         }
     }
-    for part in
-        ["controller/src/", "controller/hooks/", "controller/requests/", "controller/services/world/", "simulator/"]
-    {
+    for part in ["controller/src/", "controller/service-io/", "controller/requests/", "tests/world/", "simulator/"] {
         assert!(callers.iter().any(|path| path.starts_with(part)), "the search has missed the caller in {part}");
     }
 }

@@ -17,16 +17,16 @@ const LONG_FUNCTIONS: &[(&str, &str)] = &[];
 
 /// Crates whose code is a function of its arguments (ARCHITECTURE §2.1), by their folder.
 const PURE: &[&str] = &[
-    "controller/policy",
-    "controller/model",
+    "proto/policy",
+    "proto/model",
     "controller/state",
     "controller/reconcile",
     "controller/leader",
     "controller/requests",
     "controller/check",
-    "controller/insights",
-    "controller/yaml",
-    "controller/words",
+    "controller/services/logs/insights",
+    "proto/yaml",
+    "controller/explain",
     "controller/dashboard",
     "node-agent/engine",
     "node-agent/edge/routing",

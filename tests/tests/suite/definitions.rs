@@ -12,7 +12,7 @@ use drydock_tests::ecs_client::Ecs;
 use drydock_tests::workspace;
 use serde_json::{Value, json};
 
-const FIXTURES: &str = "controller/model/tests/fixtures";
+const FIXTURES: &str = "proto/model/tests/fixtures";
 /// How soon a pretended health check passes, and how soon a container ends whose end another waits for.
 const SOON_MS: &str = "50";
 /// One in the zone of each agent.

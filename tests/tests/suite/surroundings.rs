@@ -10,7 +10,7 @@ use drydock_proto::ecs::TaskDefinition;
 use drydock_proto::elasticloadbalancingv2::{DescribeListenersInput, DescribeTargetGroupsInput};
 use drydock_proto::secretsmanager::{CreateSecretRequest, GetSecretValueRequest};
 use drydock_proto::ssm::GetParameterRequest;
-use drydock_surroundings::{Kind, Need, Shape, StandIn, Surroundings, is_placeholder};
+use drydock_stand_ins::{Kind, Need, Shape, StandIn, Surroundings, is_placeholder};
 use drydock_tests::cluster::{Cluster, Options};
 use serde_json::{Value, json};
 

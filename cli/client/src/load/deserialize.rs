@@ -5,8 +5,8 @@
 use std::cell::RefCell;
 use std::fmt;
 
+use drydock_explain::nearest::nearest;
 use drydock_model::reasons::Misreading;
-use drydock_words::nearest::nearest;
 use serde::de::value::StrDeserializer;
 use serde::de::{DeserializeOwned, DeserializeSeed, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde::forward_to_deserialize_any;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use drydock_words::findings::is_unprintable;
+use drydock_explain::findings::is_unprintable;
 
 /// One `testcase`.
 #[derive(Debug, Default)]

@@ -3,7 +3,7 @@
 
 use std::io::Write as _;
 
-use drydock_words::fit::wrapped;
+use drydock_explain::fit::wrapped;
 
 use super::reminder::Reminder;
 use super::{secrets, terminal};

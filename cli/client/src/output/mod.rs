@@ -12,8 +12,8 @@ pub mod words;
 
 use std::io::{IsTerminal, Write as _};
 
+use drydock_explain::fit::{all_wrapped, is_command, wrapped};
 use drydock_proto::json::{TimeFormat, with_times};
-use drydock_words::fit::{all_wrapped, is_command, wrapped};
 use serde::Serialize;
 pub use table::{Room, Table};
 

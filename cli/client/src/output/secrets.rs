@@ -4,9 +4,9 @@
 use std::sync::{PoisonError, RwLock};
 
 use drydock_cloudformation::placeholder::is_placeholder;
-use drydock_words::findings::printable_lines;
-use drydock_words::mask::Mask;
-use drydock_words::secrets::is_likely_secret;
+use drydock_explain::findings::printable_lines;
+use drydock_explain::mask::Mask;
+use drydock_explain::secrets::is_likely_secret;
 use serde_json::Value;
 
 static MASK: RwLock<Mask> = RwLock::new(Mask::new());

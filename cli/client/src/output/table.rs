@@ -1,6 +1,6 @@
 //! Aligned columns, on a terminal as many as there is room for. Pure: cells in, text out.
 
-use drydock_words::fit;
+use drydock_explain::fit;
 
 use super::words::colour_of;
 

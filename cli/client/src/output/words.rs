@@ -3,7 +3,7 @@
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
-pub use drydock_words::short::*;
+pub use drydock_explain::short::*;
 
 /// Seconds since 1970 now.
 #[must_use]

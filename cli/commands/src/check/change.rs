@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use drydock_check::change::{Change, ChangeAction, mark_preexisting, not_checked};
+use drydock_explain::findings::{describe, printable};
+use drydock_explain::short::times;
 use drydock_proto::control::{CheckResponse, Comparison, Finding, FindingResource, ResourceChange};
-use drydock_words::findings::{describe, printable};
-use drydock_words::short::times;
 
 use super::rehearsal;
 use super::summary::listed;

@@ -6,9 +6,9 @@ use std::time::Duration;
 use drydock_client::failure::Failure;
 use drydock_client::output::junit::Case;
 use drydock_client::output::{Format, Room, Screen, document, junit, print};
+use drydock_explain::findings::{self, Detail, describe, is_failure};
+use drydock_explain::fit::all_wrapped;
 use drydock_proto::control::{CheckResponse, Verdict};
-use drydock_words::findings::{self, Detail, describe, is_failure};
-use drydock_words::fit::all_wrapped;
 
 use super::sarif::{self, in_file};
 use super::summary::{Summary, is_incomplete, missing_facts};

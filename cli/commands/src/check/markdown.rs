@@ -1,8 +1,8 @@
 //! The report of a check as a comment for a pull request, in GitHub's Markdown. Names and messages come from the checked files, so they
 //! are escaped: they must neither format the comment, nor link anywhere, nor notify anybody.
 
+use drydock_explain::findings::{impact, is_failure, preexisting, printable, shortened, subject};
 use drydock_proto::control::{Finding, Verdict};
-use drydock_words::findings::{impact, is_failure, preexisting, printable, shortened, subject};
 
 use super::change;
 use super::summary::{Summary, missing_facts};

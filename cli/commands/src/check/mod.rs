@@ -31,11 +31,11 @@ use drydock_client::failure::{EXIT_WAIT, Failure};
 use drydock_client::ids;
 use drydock_client::output::reminder::Reminder;
 use drydock_client::output::{Screen, secrets};
+use drydock_explain::findings::{counts, is_failure};
+use drydock_explain::short::times;
 use drydock_proto::control::{
     CheckRequest, CheckResponse, Consequence, DismissFindingRequest, Dismissal, Finding, RestoreFindingRequest,
 };
-use drydock_words::findings::{counts, is_failure};
-use drydock_words::short::times;
 pub use formats::painted;
 use formats::{ReportFile, ReportFormat, Style};
 use offline::Templates;

@@ -13,10 +13,10 @@ use drydock_client::context::Context;
 use drydock_client::failure::Failure;
 use drydock_client::output::{secrets, words};
 use drydock_cloudformation::to_json;
+use drydock_explain::defaults::{DEFAULT_ACCOUNT, DEFAULT_REGION};
 use drydock_kit::Scope;
 use drydock_kit::resources::entries;
 use drydock_proto::control::{CheckResponse, Coverage, FindingResource};
-use drydock_words::defaults::{DEFAULT_ACCOUNT, DEFAULT_REGION};
 
 use super::bounds::Bounds;
 use super::{Base, Files, Transition, fields};

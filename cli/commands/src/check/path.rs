@@ -6,8 +6,8 @@ use drydock_client::context::Context;
 use drydock_client::failure::Failure;
 use drydock_client::locate::{Subject, locate};
 use drydock_client::output::{Format, Screen, print};
+use drydock_explain::findings::{describe, printable};
 use drydock_proto::control::{CheckPathRequest, CheckPathResponse, HopOutcome, NetworkPath};
-use drydock_words::findings::{describe, printable};
 
 use super::offline::{Deployed, Templates};
 use super::{conclude, painted};

@@ -4,8 +4,8 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use drydock_explain::findings::{self, describe, impact, in_short, label};
 use drydock_proto::control::{Finding, FindingResource, Verdict};
-use drydock_words::findings::{self, describe, impact, in_short, label};
 use serde_json::{Value, json};
 
 use super::summary::{Outcome, Summary};

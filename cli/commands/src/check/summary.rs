@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use drydock_check::change::is_undecided;
+use drydock_explain::findings::{SERVICE, counts, describe, is_failure, printable, shortened};
+use drydock_explain::short::times;
 use drydock_proto::control::{CheckResponse, Consequence, Finding, Respect, ServiceCoverage};
-use drydock_words::findings::{SERVICE, counts, describe, is_failure, printable, shortened};
-use drydock_words::short::times;
 
 use super::change;
 

@@ -7,11 +7,11 @@ use drydock_client::context::Context;
 use drydock_client::failure::Failure;
 use drydock_client::output::words::{family_of, name_of};
 use drydock_client::{ids, locate, pages};
+use drydock_explain::nearest::nearest;
 use drydock_model::local::RUN_GROUP_PREFIX;
 use drydock_model::managed;
 use drydock_proto::control::{LocateRequest, Location, TaskStateChange};
 use drydock_proto::ecs::{Container, DesiredStatus, ListTaskDefinitionFamiliesRequest, ListTasksRequest, Task};
-use drydock_words::nearest::nearest;
 use prost_types::Timestamp;
 
 use crate::functions::GROUP_PREFIX as FUNCTION_PREFIX;

@@ -5,10 +5,10 @@ use drydock_client::context::Context;
 use drydock_client::failure::Failure;
 use drydock_client::{balancers, control};
 use drydock_edge::probe::Destination;
+use drydock_explain::address::{leads_to, target_groups};
 use drydock_proto::ecs::Service;
 use drydock_proto::elasticloadbalancingv2::{DescribeTargetGroupAttributesInput, ProtocolEnum, Rule};
 use drydock_simulator::rehearsal::DEREGISTRATION_DELAY;
-use drydock_words::address::{leads_to, target_groups};
 
 use super::report::Settings;
 use crate::service_traffic::Route;

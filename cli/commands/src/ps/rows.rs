@@ -72,7 +72,7 @@ pub fn table(rows: &[Row], name_heading: &str, room: Room) -> Table {
     let mut table = Table::new(&[name_heading, "KIND", "STATE", "TASKS", "CLUSTER", "REGION", "OVERRIDES", "URL"]);
     for row in rows {
         let tasks = match (&row.task_id, row.running_count.zip(row.desired_count)) {
-            (Some(id), _) => drydock_words::short::short_id(id),
+            (Some(id), _) => drydock_explain::short::short_id(id),
             (None, Some((running, desired))) => format!("{running}/{desired}"),
             (None, None) => String::new(),
         };

@@ -6,8 +6,8 @@ use std::time::Duration;
 use drydock_client::context::Context;
 use drydock_client::failure::Failure;
 use drydock_client::output::{print, secrets};
+use drydock_explain::findings::{Detail, counts, lines};
 use drydock_proto::control::{CheckRequest, Finding, Verdict};
-use drydock_words::findings::{Detail, counts, lines};
 
 use super::source::Wanted;
 use crate::check;

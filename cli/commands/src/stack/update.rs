@@ -8,9 +8,9 @@ use drydock_client::client::Kind;
 use drydock_client::context::Context;
 use drydock_client::failure::Failure;
 use drydock_cloudformation::to_json;
+use drydock_explain::findings::{Detail, lines};
 use drydock_kit::resources::{items, text};
 use drydock_kit::{AwsError, Scope};
-use drydock_words::findings::{Detail, lines};
 use serde_json::{Value, json};
 
 use super::source::Wanted;

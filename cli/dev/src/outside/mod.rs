@@ -10,12 +10,12 @@ use std::time::{Duration, Instant};
 pub(super) use docker_settings::variables as docker_variables;
 use drydock_client::client::Kind;
 use drydock_client::failure::Failure;
+use drydock_explain::findings::printable;
+use drydock_explain::warnings;
 use drydock_model::aws_hosts;
 use drydock_proto::control::{
     DescribeOutsideRequest, DescribeOutsideResponse, OutsideMention, PutOutsidePolicyRequest, RegistryLogin,
 };
-use drydock_words::findings::printable;
-use drydock_words::warnings;
 
 use super::session::Session;
 

@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use drydock_client::failure::Failure;
 use drydock_client::output::Room;
+use drydock_explain::findings::{SERVICE, printable};
+use drydock_explain::short::times;
 use drydock_proto::control::{Doubt, DoubtfulResource, FindingResource, ProjectFacts, Verdict};
-use drydock_surroundings::Invention;
-use drydock_words::findings::{SERVICE, printable};
-use drydock_words::short::times;
+use drydock_stand_ins::Invention;
 
 use super::Site;
 

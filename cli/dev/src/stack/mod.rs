@@ -31,7 +31,7 @@ use drydock_commands::stack::source::Wanted;
 use drydock_project::plan::{Account, Outside, Part, Plan, Stack, Terraform};
 use drydock_proto::control::ProjectFacts;
 use drydock_proto::ecs::{ListContainerInstancesRequest, Service};
-use drydock_surroundings::Surroundings;
+use drydock_stand_ins::Surroundings;
 
 pub use self::confinement::relay_git;
 

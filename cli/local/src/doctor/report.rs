@@ -43,7 +43,7 @@ pub(super) struct Problem {
 
 impl Problem {
     pub(super) fn new(cause: impl std::fmt::Display, fix: impl Into<String>) -> Self {
-        Self { cause: drydock_words::short::sentence(cause.to_string().trim()), fix: fix.into() }
+        Self { cause: drydock_explain::short::sentence(cause.to_string().trim()), fix: fix.into() }
     }
 }
 

@@ -98,7 +98,7 @@ async fn retry<T>(
             return Err(Problem::new(describe(failure), fix));
         }
         if Instant::now() >= deadline {
-            let hints = findings.iter().filter(|finding| finding.name == drydock_words::findings::MACHINE_FAULT);
+            let hints = findings.iter().filter(|finding| finding.name == drydock_explain::findings::MACHINE_FAULT);
             let lines: Vec<String> = std::iter::once(symptom).chain(hints.map(describe)).collect();
             return Err(Problem::new(lines.join("\n"), fix));
         }

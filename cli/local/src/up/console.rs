@@ -5,7 +5,7 @@ use std::cell::RefCell;
 
 use drydock_client::output::live::{Live, Progress};
 use drydock_client::output::{Room, Screen, print, secrets};
-use drydock_words::fit::all_wrapped;
+use drydock_explain::fit::all_wrapped;
 
 /// Where `up` prints.
 #[derive(Debug)]

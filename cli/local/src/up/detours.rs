@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 
 use drydock_client::client::{Client, Kind};
 use drydock_client::failure::Failure;
+use drydock_explain::address::name_in;
 use drydock_proto::control::DescribeEdgesRequest;
-use drydock_words::address::name_in;
 use futures_util::future::join_all;
 
 use super::console::Console;

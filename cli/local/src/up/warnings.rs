@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use drydock_client::client::{Client, Kind};
+use drydock_explain::findings::{MACHINE_FAULT, dismissal, in_short, is_failure, label, subject};
+use drydock_explain::warnings;
 use drydock_proto::control::{CheckRequest, Finding, SurveyRequest, Verdict};
-use drydock_words::findings::{MACHINE_FAULT, dismissal, in_short, is_failure, label, subject};
-use drydock_words::warnings;
 
 use super::console::Console;
 

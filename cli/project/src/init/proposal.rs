@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use drydock_words::defaults::DEFAULT_ACCOUNT;
+use drydock_explain::defaults::DEFAULT_ACCOUNT;
 use serde_json::Value;
 
 use super::builds::Build;

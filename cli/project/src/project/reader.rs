@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use drydock_access::outside::{validate, validate_users};
 use drydock_client::failure::Failure;
 use drydock_client::load::Source;
+use drydock_explain::nearest::nearest;
 use drydock_model::arn::is_region_name;
 use drydock_proto::control::OutsidePolicy;
-use drydock_words::nearest::nearest;
 
 use super::{NAME_CHARS_MAX, Purpose, Shell, file_name, resolve, shape, valid_name};
 use crate::names::is_account;

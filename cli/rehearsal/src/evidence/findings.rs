@@ -2,11 +2,11 @@
 
 use drydock_client::client::Kind;
 use drydock_client::context::Context;
+use drydock_explain::findings::{describe, is_failure, printable};
 use drydock_proto::control::{CheckDeploymentRequest, CheckDeploymentResponse, Finding, Verdict};
 use drydock_proto::ecs::UpdateServiceRequest;
 use drydock_simulator::rehearsal::pace::hazards::{Assessment, Candidate};
 use drydock_simulator::rehearsal::scenario::{Deploy, Hazard, HazardKind, Scenario};
-use drydock_words::findings::{describe, is_failure, printable};
 
 /// The rehearsal shows the first by itself, and the second doesn't affect a deployment.
 const IGNORED_FINDINGS: [&str; 2] = ["deployment-has-no-room", "stored-only"];

@@ -2,8 +2,8 @@
 
 use std::fmt::Write as _;
 
+use drydock_explain::fit;
 use drydock_simulator::rehearsal::units::Span;
-use drydock_words::fit;
 
 use crate::text::{between, clock};
 

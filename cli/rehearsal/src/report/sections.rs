@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use drydock_explain::fit;
 use drydock_simulator::rehearsal::units::{Dollars, Span};
 use drydock_simulator::rehearsal::{Record, Sample, ServiceSample, Unsteady, ZoneSample};
-use drydock_words::fit;
 
 use super::plot::{Frame, Row, Series, Shape, escaped};
 use crate::fleets;

@@ -5,14 +5,14 @@ mod names;
 
 use std::collections::BTreeSet;
 
+use drydock_explain::address::name_in;
+use drydock_explain::nearest::nearest;
 use drydock_model::requests::services as rules;
 use drydock_proto::ecs::UpdateServiceRequest;
 use drydock_simulator::rehearsal::rate::Rate;
 use drydock_simulator::rehearsal::scenario::{Deploy, Deployed, Event, Requests};
 use drydock_simulator::rehearsal::units::Span;
 use drydock_simulator::rehearsal::{DEREGISTRATION_DELAY, service_names};
-use drydock_words::address::name_in;
-use drydock_words::nearest::nearest;
 use serde_json::json;
 
 pub(super) use self::flags::SettingFlags;

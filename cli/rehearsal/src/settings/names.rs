@@ -2,11 +2,11 @@
 
 use drydock_client::load;
 use drydock_client::load::deserialize;
+use drydock_explain::nearest::nearest;
 use drydock_proto::ecs::UpdateServiceRequest;
 use drydock_proto::elasticloadbalancingv2::ModifyTargetGroupInput;
 use drydock_proto::shape::{Slot, Value as _};
 use drydock_simulator::rehearsal::scenario::TargetGroupChange;
-use drydock_words::nearest::nearest;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 

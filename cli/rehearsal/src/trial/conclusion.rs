@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use drydock_explain::findings::{is_failure, printable};
 use drydock_model::local::TRIAL_FAMILY_SUFFIX;
 use drydock_proto::control::{Finding, LocalOverride};
 use drydock_simulator::rehearsal::pace::hazards::{Assessment, Candidate};
 use drydock_simulator::rehearsal::scenario::{Hazard, HazardKind, Image};
 use drydock_simulator::rehearsal::units::Span;
-use drydock_words::findings::{is_failure, printable};
 
 use super::{Outcome, Trial};
 use crate::evidence::clause;

@@ -8,11 +8,11 @@ use drydock_client::failure::Failure;
 use drydock_client::output::reminder::Reminder;
 use drydock_client::output::words::short_id;
 use drydock_client::pages;
+use drydock_explain::failure::in_short;
 use drydock_model::task_definition::has_health_check;
 use drydock_proto::control::{ExplainTaskRequest, Finding, GetLogsRequest, MissingPermission};
 use drydock_proto::ecs::{Container, HealthStatus, RegisterTaskDefinitionRequest, Task, TaskStopCode};
 use drydock_simulator::rehearsal::pace::hazards::SIMULATED_ID_CHARS;
-use drydock_words::failure::in_short;
 
 use super::Outcome;
 use super::conclusion::LOOPBACK;

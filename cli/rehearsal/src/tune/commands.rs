@@ -3,10 +3,10 @@
 use drydock_client::failure::Failure;
 use drydock_client::load::request::TASK_DEFINITION;
 use drydock_client::output::words::name_of;
+use drydock_explain::address::name_in;
 use drydock_proto::ecs::{DeploymentConfiguration, Service};
 use drydock_simulator::rehearsal::scenario::TargetGroupChange;
 use drydock_simulator::rehearsal::tuning::{Plan, Subject};
-use drydock_words::address::name_in;
 use serde::Serialize;
 use serde_json::{Map, Value, json};
 

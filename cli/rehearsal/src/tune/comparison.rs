@@ -1,9 +1,9 @@
 //! The current and the proposed value of each setting that a search considers. Pure.
 
+use drydock_explain::address::name_in;
 use drydock_simulator::rehearsal::DEREGISTRATION_DELAY;
 use drydock_simulator::rehearsal::scenario::Deployed;
 use drydock_simulator::rehearsal::tuning::{Checks, Percentages, Plan, Subject};
-use drydock_words::address::name_in;
 use serde::Serialize;
 
 use crate::draft::Draft;

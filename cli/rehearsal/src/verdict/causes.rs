@@ -2,10 +2,10 @@
 
 use std::fmt;
 
+use drydock_explain::short::{quoted, tasks};
 use drydock_simulator::rehearsal::facts::{Facts, Obstacle, SlowStart, Symptom};
 use drydock_simulator::rehearsal::scenario::{Hazard, HazardKind};
 use drydock_simulator::rehearsal::units::Span;
-use drydock_words::short::{quoted, tasks};
 use serde::Serialize;
 
 use crate::numbers::seconds;

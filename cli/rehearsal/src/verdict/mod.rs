@@ -7,11 +7,11 @@ mod service;
 
 use std::collections::BTreeMap;
 
+use drydock_explain::findings::printable;
+use drydock_explain::short::sentence;
 use drydock_simulator::rehearsal::futures::Ending;
 use drydock_simulator::rehearsal::scenario::{Expectation, Scenario};
 use drydock_simulator::rehearsal::units::{Prediction, Span};
-use drydock_words::findings::printable;
-use drydock_words::short::sentence;
 use serde::Serialize;
 
 pub use self::causes::with_margin;

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use drydock_surroundings::Shape;
+use drydock_stand_ins::Shape;
 use serde_json::json;
 
 use super::{copy, root, setting};

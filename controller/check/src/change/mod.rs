@@ -165,7 +165,7 @@ impl Step {
             ChangeAction::Delete => "delete",
             ChangeAction::Update | ChangeAction::Unspecified => "update",
         };
-        let message = drydock_words::findings::shortened(message.trim_end_matches(['.', ' ']), MESSAGE_CHARS_MAX);
+        let message = drydock_explain::findings::shortened(message.trim_end_matches(['.', ' ']), MESSAGE_CHARS_MAX);
         let cause = format!("AWS would refuse to {verb} {}: {message}.", describe(&self.resource));
         let symptom = match self.tool {
             Tool::CloudFormation => "The update is rolled back.",

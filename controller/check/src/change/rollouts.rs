@@ -1,7 +1,7 @@
 //! The deployments that an update starts. The caller rehearses them, because the simulator is above this crate.
 
+use drydock_explain::findings::SERVICE;
 use drydock_kit::resources::{items, text};
-use drydock_words::findings::SERVICE;
 use serde_json::Value;
 
 use super::traffic::DOWNTIME;

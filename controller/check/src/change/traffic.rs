@@ -1,7 +1,7 @@
 //! Updates that interrupt clients: new addresses, resources that are gone for a while, and restarts.
 
+use drydock_explain::findings::SERVICE;
 use drydock_kit::resources::{items, text};
-use drydock_words::findings::SERVICE;
 
 use super::{ChangeAction, Fate, Step, names, rollouts, successor};
 use crate::{Consequence, Report, Rule, Verdict, describe};

@@ -6,6 +6,7 @@ mod effects;
 use std::sync::Arc;
 
 use drydock_access::{Denial, Trust, denials};
+use drydock_explain::findings::concerns;
 use drydock_kit::Keyring;
 use drydock_kit::Origin::{self, Gap};
 use drydock_kit::{AwsError, Outcome, Query, State, refused};
@@ -17,7 +18,6 @@ use drydock_proto::raft::ObservedCall;
 use drydock_requests::{DryRun, Request};
 use drydock_state::TaskKey;
 use drydock_state::row::ServiceRow;
-use drydock_words::findings::concerns;
 
 use crate::live::TASK_START_FAILED;
 use crate::{Account, Finding, Workload, dismissal, locate, network};

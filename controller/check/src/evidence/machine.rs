@@ -1,8 +1,8 @@
 //! Tasks that run, but that their machine keeps from working. The failures that follow join this finding instead of blaming the stack.
 
+use drydock_explain::short::sentence;
 use drydock_proto::agent::observation::Fact;
 use drydock_proto::agent::{MachineFault, MachineFaultKind, Observation};
-use drydock_words::short::sentence;
 
 use super::{Scene, Suspect};
 use crate::machine::fault;

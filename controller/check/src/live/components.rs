@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use drydock_explain::short::sentence;
 use drydock_model::reasons::LocalCause;
 use drydock_proto::control::{Finding, FindingResource, Verdict};
 use drydock_state::query::Node;
 use drydock_state::query::catalog::Reference;
 use drydock_state::query::component::{Category, Component, Condition};
 use drydock_state::row::ServiceRow;
-use drydock_words::short::sentence;
 
 use super::rules::{
     DAEMON_FAILED, DATABASE_UNAVAILABLE, DEAD_LETTERS, EXECUTION_FAILED, FUNCTION_FAILED, INFRASTRUCTURE_FAILED,

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use drydock_explain::findings::resources;
 use drydock_proto::control::{Finding, Verdict};
-use drydock_words::findings::resources;
 
 use crate::{Account, Draft, Report, dismissal, locate};
 

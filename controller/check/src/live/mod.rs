@@ -10,11 +10,11 @@ mod selection;
 mod services;
 mod stopped;
 
+use drydock_explain::findings::SERVICE;
 use drydock_proto::control::{ExplainServiceResponse, Finding, FindingResource, ServiceProblem};
 use drydock_state::query::component::{Category, Component};
 use drydock_state::query::{Arns, Survey, Topology};
 use drydock_state::row::ServiceRow;
-use drydock_words::findings::SERVICE;
 pub use inventory::count_resources;
 use list::List;
 pub use platform::interrupted;

@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use drydock_explain::short::{short_id, tasks};
+use drydock_explain::warnings;
 use drydock_model::status::InstanceStatus;
 use drydock_proto::control::{Finding, FindingResource, ServiceProblem, SplitFileSystem, Verdict};
 use drydock_state::query::component::Condition;
 use drydock_state::row::ClusterRow;
-use drydock_words::short::{short_id, tasks};
-use drydock_words::warnings;
 use serde::Deserialize;
 use serde_json::json;
 

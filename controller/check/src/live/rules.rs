@@ -194,7 +194,7 @@ pub(super) const STACK_FAILED: Rule = Rule {
     aws_errors: &["ROLLBACK_COMPLETE"],
 };
 pub(super) const ONLY_RECORDED: Rule = Rule {
-    name: drydock_words::findings::ONLY_RECORDED,
+    name: drydock_explain::findings::ONLY_RECORDED,
     meaning: "Drydock stores a resource, but doesn't run it.",
     consequence: Consequence::Unspecified,
     aws_errors: &[],

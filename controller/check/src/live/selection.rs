@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use drydock_explain::findings::{is_outside, resources};
+use drydock_explain::short::name_of;
 use drydock_kit::Origin;
 use drydock_kit::{AwsError, ExceptionName, Query};
 use drydock_proto::control::{CheckRequest, Finding, ServiceCoverage};
 use drydock_state::row::TaskRow;
-use drydock_words::findings::{is_outside, resources};
-use drydock_words::short::name_of;
 use serde::Deserialize;
 use serde_json::json;
 

@@ -1,15 +1,15 @@
 //! Services whose tasks can't be placed, don't start, crash, or get no requests.
 
+use drydock_explain::failure::failed_checks;
+use drydock_explain::placement::placement_lines;
+use drydock_explain::service::given_up;
+use drydock_explain::short::{millis, name_of, sentence, short_id, tasks};
+use drydock_explain::trouble::{FAILURE_COUNTS_S, Trouble};
 use drydock_model::reasons::StopReason;
 use drydock_model::status::HealthStatus;
 use drydock_proto::control::{ExplainServiceResponse, FindingResource, TaskFailure, Verdict, WaitKind};
 use drydock_proto::ecs::ResourceManagementType;
 use drydock_state::row::{ServiceRow, TaskRow};
-use drydock_words::failure::failed_checks;
-use drydock_words::placement::placement_lines;
-use drydock_words::service::given_up;
-use drydock_words::short::{millis, name_of, sentence, short_id, tasks};
-use drydock_words::trouble::{FAILURE_COUNTS_S, Trouble};
 
 use super::rules::{AGENT_DISCONNECTED, DEPLOYMENT_STUCK, HEALTH_CHECK_STATUS, SERVICES_NOT_EXAMINED, TASK_NOT_PLACED};
 use super::stopped::{Causes, Diagnosis};

@@ -1,10 +1,10 @@
 //! Tells from ECS's messages which kind of failure a task has, and which findings can be its cause.
 
+use drydock_explain::failure::{failed_checks, to_blame};
+use drydock_explain::short::sentence;
 use drydock_model::reasons::{Barrier, Lack, LocalCause, StartStep, StopReason, TargetTrouble, lacks_program};
 use drydock_proto::control::{Finding, TaskFailure, Verdict};
 use drydock_proto::ecs::{ContainerDefinition, HealthStatus, Task, TaskDefinition};
-use drydock_words::failure::{failed_checks, to_blame};
-use drydock_words::short::sentence;
 
 use super::rules::{
     CONTAINER_EXITED, CONTAINER_UNHEALTHY, HEALTH_CHECK_STATUS, IMAGE_PULL_FAILED, LOGGING_FAILED, MISSING_SECRET_KEY,

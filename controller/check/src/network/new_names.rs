@@ -4,8 +4,8 @@
 
 use std::collections::BTreeSet;
 
+use drydock_explain::nearest::nearest;
 use drydock_model::mentions::mentions;
-use drydock_words::nearest::nearest;
 
 use super::model::Model;
 use super::placement::Placement;

@@ -70,7 +70,7 @@ fn similar_type(type_name: &str) -> Option<String> {
     let (service, name) = type_name.rsplit_once("::")?;
     let types = drydock_services::ALL.services().flat_map(|known| known.resource_types).copied().flatten();
     let names = types.filter_map(|kind| kind.name.strip_prefix(service)?.strip_prefix("::"));
-    drydock_words::nearest::nearest(name, names).map(|name| format!("{service}::{name}"))
+    drydock_explain::nearest::nearest(name, names).map(|name| format!("{service}::{name}"))
 }
 
 /// A refusal of a resource, or of the stack itself.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use drydock_cloudformation::dry::{Declaration, Gaps};
 use drydock_cloudformation::proto::state::PlannedResource;
-use drydock_words::findings::SERVICE;
+use drydock_explain::findings::SERVICE;
 use serde_json::Value;
 
 use super::Deployment;

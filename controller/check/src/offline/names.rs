@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use drydock_cloudformation::placeholder;
+use drydock_explain::mask::MASKED;
 use drydock_proto::control::DeclaredResource;
-use drydock_words::mask::MASKED;
 
 use super::Deployment;
 use super::doubts::ID_BYTES_MIN;

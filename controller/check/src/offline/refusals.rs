@@ -1,10 +1,10 @@
 //! Decides by the origin of a refusal whether AWS would refuse too. A refusal that rests on something unknown is only *not checked*.
 
 use drydock_cloudformation::placeholder;
+use drydock_explain::findings::SERVICE;
 use drydock_kit::Origin;
 use drydock_kit::resources::Failure;
 use drydock_proto::control::Respect::{Network, Permissions};
-use drydock_words::findings::SERVICE;
 use serde_json::Value;
 
 use super::doubts::Doubts;

@@ -4,6 +4,7 @@ use drydock_cloudformation::dry::{self, Expected, Misfit};
 use drydock_cloudformation::ordering::Race;
 use drydock_cloudformation::proto::state::{PlannedResource, StackResource};
 use drydock_cloudformation::{Likeness, hidden_values, resolve};
+use drydock_explain::findings::SERVICE;
 use drydock_kit::Origin;
 use drydock_kit::Outcome;
 use drydock_kit::resources::{Failure, ResourceType, entries, text};
@@ -12,7 +13,6 @@ use drydock_proto::control::Respect;
 use drydock_proto::ecs::CreateClusterRequest;
 use drydock_requests::Request;
 use drydock_services::ALL;
-use drydock_words::findings::SERVICE;
 use serde_json::Value;
 
 use super::doubts::is_modifier;

@@ -6,10 +6,10 @@ use std::sync::Arc;
 use drydock_account::{Catalog, Progress, Subject};
 use drydock_cloudformation::dry;
 use drydock_cloudformation::proto::state::PlannedResource;
+use drydock_explain::findings::resources;
 use drydock_kit::resources::Failure;
 use drydock_policy::Arn;
 use drydock_services::ALL;
-use drydock_words::findings::resources;
 use serde_json::{Value, json};
 
 use super::Deployment;

@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use drydock_cloudformation::Template;
+use drydock_explain::findings::resources;
 use drydock_kit::Scope;
 use drydock_kit::resources::{entries, text};
-use drydock_words::findings::resources;
 
 use super::{RULES, Stack};
 use crate::report::doubt;

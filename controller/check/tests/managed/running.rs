@@ -2,9 +2,9 @@
 
 use drydock_check::live::{self, Facts};
 use drydock_check::{Starter, Verdict, network, permissions};
+use drydock_explain::findings::in_full;
 use drydock_state::query::Survey;
 use drydock_state::query::component::Condition;
-use drydock_words::findings::in_full;
 use drydock_world::{World, done};
 use serde_json::json;
 

@@ -3,10 +3,10 @@
 use std::borrow::Cow;
 use std::cmp::Reverse;
 
+use drydock_explain::failure::in_short;
+use drydock_explain::short::short_id;
 use drydock_state::query::rollout_state;
 use drydock_state::row::TaskRow;
-use drydock_words::failure::in_short;
-use drydock_words::short::short_id;
 
 use super::{PageContext, ended_at, has_failed};
 use crate::address::Address;

@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use drydock_explain::findings::{concerns, is_failure, resources};
 use drydock_proto::control::{Finding, Verdict};
 use drydock_state::ServiceKey;
 use drydock_state::query::component::{Category, Component, Condition};
 use drydock_state::query::{Node, Survey, Topology};
-use drydock_words::findings::{concerns, is_failure, resources};
 
 use super::metrics::Meter;
 use super::{Concerns, PageContext, Service, functions, traffic};

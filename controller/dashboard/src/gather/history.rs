@@ -1,11 +1,11 @@
 //! The latest deployments of a service, each with its change.
 
+use drydock_explain::difference::{Difference, between, made_from};
 use drydock_model::status::ServiceDeploymentStatus;
 use drydock_proto::ecs::ServiceRevision;
 use drydock_state::query::component::Condition;
 use drydock_state::query::timestamp;
 use drydock_state::row::{DeploymentRow, ServiceRow};
-use drydock_words::difference::{Difference, between, made_from};
 use serde_json::{Value, json};
 
 use super::PageContext;

@@ -18,6 +18,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
+use drydock_explain::failure::failed_checks;
+use drydock_explain::short::ID_CHARS;
 use drydock_model::arn::Scope;
 use drydock_model::error::AwsError;
 use drydock_model::local;
@@ -28,8 +30,6 @@ use drydock_proto::edge::Span;
 use drydock_state::query::{Query, Survey};
 use drydock_state::row::{ClusterRow, ServiceRow, TaskRow};
 use drydock_state::{ClusterId, Millis, ServiceKey, State};
-use drydock_words::failure::failed_checks;
-use drydock_words::short::ID_CHARS;
 
 pub use self::tabs::empty_screens;
 use crate::address::{Address, Screen};

@@ -4,14 +4,14 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use drydock_explain::failure::of_task;
+use drydock_explain::findings::{is_failure, is_outside, resources};
+use drydock_explain::short::name_of;
 use drydock_model::status::InstanceStatus;
 use drydock_proto::control::{ExplainServiceResponse, Finding, TaskFailure};
 use drydock_state::ClusterId;
 use drydock_state::query::{Node, Survey, timestamp};
 use drydock_state::row::{ClusterRow, TaskRow};
-use drydock_words::failure::of_task;
-use drydock_words::findings::{is_failure, is_outside, resources};
-use drydock_words::short::name_of;
 
 use super::graph::Graph;
 use super::metrics::Meter;

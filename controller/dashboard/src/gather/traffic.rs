@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use drydock_explain::address::{Targets, leads_to};
 use drydock_proto::elasticloadbalancingv2::{
     DescribeListenersInput, DescribeListenersOutput, DescribeLoadBalancersInput, DescribeLoadBalancersOutput,
     DescribeRulesInput, DescribeRulesOutput, DescribeTargetHealthInput, DescribeTargetHealthOutput, TargetGroup,
 };
 use drydock_state::row::ServiceRow;
-use drydock_words::address::{Targets, leads_to};
 use prost::Message;
 
 use super::PageContext;

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use drydock_explain::short::tasks;
+use drydock_explain::warnings;
 use drydock_proto::control::{LocalActivities, LocalActivity, LocalBuild, LocalBuildStatus};
 use drydock_state::query::component::Condition;
 use drydock_state::query::timestamp;
-use drydock_words::short::tasks;
-use drydock_words::warnings;
 use maud::{Html, html};
 
 use crate::address::Screen;
@@ -83,7 +83,7 @@ pub(crate) fn problems(local: &LocalActivities, running: &BTreeMap<String, Strin
     }
     for (service_arn, task_arns) in outdated {
         let place = Place::of(service_arn, own_region);
-        let name = drydock_words::short::name_of(service_arn);
+        let name = drydock_explain::short::name_of(service_arn);
         cards.push(html! {
             div .card .problem .bad id={ "outdated-" (place.id()) "/" (name) } {
                 h2 { (place.service_link(name)) " " (Status::new(Condition::Failing, "outdated")) }

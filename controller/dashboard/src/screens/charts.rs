@@ -1,8 +1,8 @@
 //! Small charts of recent metrics, with deployments and scaling marked on the time axis.
 
+use drydock_explain::short::duration;
 use drydock_state::Millis;
 use drydock_state::query::timestamp;
-use drydock_words::short::duration;
 use maud::{Html, Output, ToHtml, html};
 
 use crate::address::Address;

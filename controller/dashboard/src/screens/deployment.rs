@@ -1,6 +1,6 @@
 //! A service's tasks as squares between its minimum and its maximum: colour and fill say how far a task is, and old tasks are round.
 
-use drydock_words::short::{short_id, tasks};
+use drydock_explain::short::{short_id, tasks};
 use maud::{Html, html};
 
 use crate::address::Address;

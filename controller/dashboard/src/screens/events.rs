@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use drydock_explain::{fit, steps};
 use drydock_model::requests::clusters::DEFAULT_CLUSTER;
 use drydock_proto::ecs::DeploymentRolloutState;
 use drydock_state::Millis;
 use drydock_state::query::timestamp;
-use drydock_words::{fit, steps};
 use maud::{Html, html};
 
 use crate::address::{Address, Screen};

@@ -1,8 +1,8 @@
 //! Findings as cards: failures in their order of rank, and the other findings folded away.
 
+use drydock_explain::findings::{SERVICE, counts, details, dismissal, is_failure, label, resources, subject};
 use drydock_proto::control::{Finding, FindingResource, Verdict};
 use drydock_state::query::component::{Category, Condition};
-use drydock_words::findings::{SERVICE, counts, details, dismissal, is_failure, label, resources, subject};
 use maud::{Html, html};
 
 use crate::address::{Address, Screen};

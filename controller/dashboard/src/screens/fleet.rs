@@ -1,11 +1,11 @@
 //! *Fleet*: the machines by zone, what tasks have reserved and use of them, and why tasks have no place.
 
+use drydock_explain::placement::{awaits_launch, placement_lines};
+use drydock_explain::short::{short_id, tasks, times};
+use drydock_explain::waits::wait_line;
 use drydock_model::requests::clusters::DEFAULT_CLUSTER;
 use drydock_proto::agent::{Usage, Usages};
 use drydock_proto::control::{ExplainServiceResponse, ExplainTaskResponse, Placement};
-use drydock_words::placement::{awaits_launch, placement_lines};
-use drydock_words::short::{short_id, tasks, times};
-use drydock_words::waits::wait_line;
 use maud::{Html, html};
 
 use super::now::placed;

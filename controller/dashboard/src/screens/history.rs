@@ -1,7 +1,7 @@
 //! The list of a service's deployments, each with its change, its logs and a rollback.
 
-use drydock_words::difference::Difference;
-use drydock_words::short::{duration, sentence, times};
+use drydock_explain::difference::Difference;
+use drydock_explain::short::{duration, sentence, times};
 use maud::{Html, html};
 use prost_types::Timestamp;
 

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use drydock_explain::short::{name_of, short_id, tasks, times};
 use drydock_proto::ecs::Task;
-use drydock_words::short::{name_of, short_id, tasks, times};
 use maud::{Html, html};
 
 use crate::address::{Address, Screen};

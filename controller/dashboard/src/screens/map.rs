@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use drydock_explain::address::url;
 use drydock_proto::control::ListenerPlace;
-use drydock_words::address::url;
 use maud::{Html, html};
 
 use super::charts::figure;

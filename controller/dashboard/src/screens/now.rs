@@ -2,15 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use drydock_explain::failure::cause;
+use drydock_explain::findings::is_failure;
+use drydock_explain::service::wait_lines;
+use drydock_explain::short::{name_of, sentence, since, spelling, tasks, times};
+use drydock_explain::warnings;
 use drydock_proto::control::{
     Controller, ControllerRole, ExplainServiceResponse, Finding, StatusResponse, TaskFailure,
 };
 use drydock_state::query::component::Condition;
-use drydock_words::failure::cause;
-use drydock_words::findings::is_failure;
-use drydock_words::service::wait_lines;
-use drydock_words::short::{name_of, sentence, since, spelling, tasks, times};
-use drydock_words::warnings;
 use maud::{Html, html};
 use prost_types::Timestamp;
 

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use drydock_explain::short::{tasks, times};
 use drydock_proto::ecs::Task;
 use drydock_state::query::component::Category;
-use drydock_words::short::{tasks, times};
 use maud::{Html, html};
 
 use super::logs::merged;

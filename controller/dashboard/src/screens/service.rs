@@ -2,18 +2,18 @@
 
 use std::collections::BTreeMap;
 
+use drydock_explain::address::{Targets, name_in, share, url};
+use drydock_explain::failure::cause;
+use drydock_explain::findings::is_failure;
+use drydock_explain::service::{deployment_lines, wait_lines, what_failed};
+use drydock_explain::short::{name_of, spelling, times};
+use drydock_explain::{fit, typed};
 use drydock_model::requests::clusters::DEFAULT_CLUSTER;
 use drydock_model::status::StopCause;
 use drydock_proto::control::{ExplainServiceResponse, Finding, ListenerPlace, LocalOverride};
 use drydock_proto::ecs::{self, HealthStatus, SchedulingStrategy, ServiceDeploymentRollbackMonitorsStatus};
 use drydock_proto::elasticloadbalancingv2::{ActionTypeEnum, Listener, LoadBalancer, Rule};
 use drydock_state::query::component::Condition;
-use drydock_words::address::{Targets, name_in, share, url};
-use drydock_words::failure::cause;
-use drydock_words::findings::is_failure;
-use drydock_words::service::{deployment_lines, wait_lines, what_failed};
-use drydock_words::short::{name_of, spelling, times};
-use drydock_words::{fit, typed};
 use maud::{Html, html};
 
 use super::charts::Charts;
@@ -143,7 +143,7 @@ impl Service {
                         (fact("Created", parts::ago(service.created_at.as_ref(), self.explained.now.as_ref())))
                         (self.links.facts("Used by"))
                     }
-                    @if let [heading, reasons @ ..] = drydock_words::scaling::lines(&self.explained).as_slice() {
+                    @if let [heading, reasons @ ..] = drydock_explain::scaling::lines(&self.explained).as_slice() {
                         details #scaling .more { summary { (heading.trim_end_matches(':')) } (sentences(reasons.iter().map(String::as_str))) }
                     }
                 }

@@ -1,13 +1,13 @@
 //! *Task*: why it stopped, its line of time, its containers, and its log beside them.
 
+use drydock_explain::failure::in_short;
+use drydock_explain::short::{duration, millis, name_of, number, sentence, short_id};
+use drydock_explain::steps::{Activity, of_task};
+use drydock_explain::task::{ebs_volume, task_text};
 use drydock_model::status::StopCause;
 use drydock_proto::control::ExplainTaskResponse;
 use drydock_proto::ecs::{self, Container};
 use drydock_state::query::component::Condition;
-use drydock_words::failure::in_short;
-use drydock_words::short::{duration, millis, name_of, number, sentence, short_id};
-use drydock_words::steps::{Activity, of_task};
-use drydock_words::task::{ebs_volume, task_text};
 use maud::{Html, html};
 use prost_types::Timestamp;
 

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use drydock_explain::short::times;
 use drydock_model::traces::{amazon_id, extent, root};
 use drydock_proto::edge::Span;
 use drydock_state::query::component::Condition;
 use drydock_state::query::timestamp;
-use drydock_words::short::times;
 use maud::{Html, html};
 
 use super::logs::merged;

@@ -9,8 +9,8 @@ use std::path::Path;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use drydock_controller_hooks::host::caller::Caller;
 use drydock_proto::state::AuditedEnvelope;
+use drydock_service_io::host::caller::Caller;
 use drydock_state::{Applied, Outcome};
 use files::Files;
 use lines::{Facts, Lines};

@@ -6,6 +6,8 @@ use std::sync::Arc;
 use drydock_check::live::{self, Facts};
 use drydock_check::{Account, Draft, Report, dismissal, evidence, network, projects, sensitive};
 use drydock_dashboard::{Explains as _, Periods};
+use drydock_explain::findings::concerns;
+use drydock_explain::mask::Mask;
 use drydock_kit::{Keyring, Millis, Query, Scope, State};
 use drydock_proto::agent::Evidence;
 use drydock_proto::control::{
@@ -16,8 +18,6 @@ use drydock_state::balancing::arns::dimension;
 use drydock_state::query::component::Component;
 use drydock_state::query::{Survey, Topology};
 use drydock_state::row::{ServiceRow, TaskRow};
-use drydock_words::findings::concerns;
-use drydock_words::mask::Mask;
 
 use crate::control::explain::Explainer;
 use crate::core::Core;

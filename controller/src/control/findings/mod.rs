@@ -7,9 +7,9 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use arc_swap::ArcSwap;
-use drydock_controller_hooks::host::caller::Caller;
-use drydock_controller_hooks::host::errors::ApiError;
 use drydock_kit::Call;
+use drydock_service_io::host::caller::Caller;
+use drydock_service_io::host::errors::ApiError;
 use drydock_state::containment::{catch, internal_failure};
 use drydock_state::{Command, Outcome};
 pub(crate) use examination::Examination;

@@ -5,14 +5,14 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use drydock_access::{Change, MemberRow};
-use drydock_controller_hooks::host::caller::{Caller, Rights};
-use drydock_controller_hooks::host::view::Version;
 use drydock_leader::session::{Act, CALLER, End, Input, Place, Session};
 use drydock_model::arn::short_name;
 use drydock_proto::agent::controller_message::Message;
 use drydock_proto::agent::{
     AgentMessage, ControllerMessage, Controllers, Redirect, Refused, agent_message, controller_message,
 };
+use drydock_service_io::host::caller::{Caller, Rights};
+use drydock_service_io::host::view::Version;
 use drydock_state::InstanceKey;
 use tokio::sync::watch;
 use tonic::{Status, Streaming};
@@ -288,5 +288,5 @@ fn complete_tasks(core: &Core, version: &Version, message: &mut controller_messa
     core.services.like_aws.restrict_tasks(&version.state, assignments);
     drydock_access::local_projects::adapt_tasks(&version.state, assignments);
     drydock_access::outside::hold_aws_calls(&version.state, assignments);
-    drydock_controller_hooks::edges::frontends::add_root_certificate(core, &version.state, assignments);
+    drydock_service_io::edges::frontends::add_root_certificate(core, &version.state, assignments);
 }

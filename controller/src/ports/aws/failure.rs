@@ -3,12 +3,12 @@
 
 use axum::http::{HeaderName, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use drydock_controller_hooks::host::errors::ApiError;
 use drydock_model::browsers::Refusal;
 use drydock_model::error::Origin::{self, Aws, Gap, Machine};
 use drydock_model::error::{AwsError, ErrorFields, ExceptionName, ORIGIN_HEADER};
 use drydock_protocols::{Malformed, Model, NO_WIRE, Protocol};
 use drydock_requests::entrance::Rejection;
+use drydock_service_io::host::errors::ApiError;
 use drydock_wire::signature::Refused;
 use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use serde_json::{Map, Value};
@@ -347,9 +347,9 @@ mod tests {
     #![allow(clippy::unwrap_used, reason = "tests")]
 
     use axum::http::StatusCode;
-    use drydock_controller_hooks::host::errors::ApiError;
     use drydock_model::error::{AwsError, ExceptionName};
     use drydock_requests::Request;
+    use drydock_service_io::host::errors::ApiError;
 
     use super::Failure;
 

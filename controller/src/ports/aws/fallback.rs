@@ -8,8 +8,8 @@ use axum::extract::Request;
 use axum::http::{HeaderMap, Uri, header};
 use axum::middleware::Next;
 use axum::response::Response;
-use drydock_controller_hooks::host::settings::ConfigError;
 use drydock_protocols::{NO_WIRE, Protocol};
+use drydock_service_io::host::settings::ConfigError;
 use drydock_wire::signature::Payload;
 use tokio::time::Instant;
 

@@ -5,14 +5,14 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
 use axum::http::request::Parts;
-use drydock_controller_hooks::host::caller::{Caller, Rights};
-use drydock_controller_hooks::host::invocations::Invocation;
-use drydock_controller_hooks::sts::{key_caller, session_caller};
 use drydock_kit::authorization::Permission;
 use drydock_model::account_settings;
 use drydock_model::error::AwsError;
 use drydock_proto::ecs::ListAccountSettingsRequest;
 use drydock_requests::Request;
+use drydock_service_io::host::caller::{Caller, Rights};
+use drydock_service_io::host::invocations::Invocation;
+use drydock_service_io::sts::{key_caller, session_caller};
 use drydock_state::State;
 use drydock_tls::TASK_TOKEN_PREFIX;
 use drydock_wire::keys::{Keys, KeysError};
@@ -273,10 +273,10 @@ pub(super) fn as_of(caller: &Caller, mut request: Request) -> Result<Request, Aw
 mod tests {
     #![allow(clippy::unwrap_used, reason = "tests")]
 
-    use drydock_controller_hooks::host::caller::{Caller, Rights};
     use drydock_model::arn::Scope;
     use drydock_model::error::ExceptionName;
     use drydock_requests::Request;
+    use drydock_service_io::host::caller::{Caller, Rights};
 
     use super::{as_of, use_settings_of_role};
 

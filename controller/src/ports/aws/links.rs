@@ -4,9 +4,9 @@ use axum::Router;
 use axum::extract::{Request, State};
 use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse as _, Response};
-use drydock_controller_hooks::host::errors::ApiError;
-use drydock_controller_hooks::{Link, LinkResponse};
 use drydock_protocols::{NO_WIRE, Protocol};
+use drydock_service_io::host::errors::ApiError;
+use drydock_service_io::{Link, LinkResponse};
 
 use super::failure::{Failure, with_id};
 use super::{Port, body_up_to, rendered, request_id};

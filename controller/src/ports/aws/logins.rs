@@ -2,8 +2,8 @@
 //! accepts it, none is stored, and it ends with the key.
 
 use ctutils::CtEq as _;
-use drydock_controller_hooks::host::caller::Caller;
 use drydock_kit::hex;
+use drydock_service_io::host::caller::Caller;
 use drydock_state::Millis;
 use hmac::{Hmac, KeyInit as _, Mac as _};
 use sha2::Sha256;

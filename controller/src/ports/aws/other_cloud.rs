@@ -9,7 +9,7 @@ use axum::extract::Request;
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Uri, Version, header};
 use axum::response::Response;
-use drydock_controller_hooks::host::settings::ConfigError;
+use drydock_service_io::host::settings::ConfigError;
 use drydock_tls::Hearing;
 use hyper::client::conn::http1;
 use hyper_util::rt::TokioIo;

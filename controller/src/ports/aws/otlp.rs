@@ -3,10 +3,10 @@
 use axum::extract::{Request, State};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
-use drydock_controller_hooks::host::caller::Rights;
-use drydock_controller_hooks::traces::intake::{self, Encoding};
 use drydock_kit::authorization::Permission;
 use drydock_protocols::Protocol;
+use drydock_service_io::host::caller::Rights;
+use drydock_service_io::traces::intake::{self, Encoding};
 use drydock_wire::signature::Payload;
 
 use super::failure::Failure;

@@ -9,7 +9,7 @@ use percent_encoding::percent_decode_str;
 
 use super::destination::Destination;
 use super::{Port, registry, s3};
-pub(super) use drydock_controller_hooks::storage::ranges::{content_range, range};
+pub(super) use drydock_service_io::storage::ranges::{content_range, range};
 
 /// Before any route, and after what is handed on.
 pub(super) async fn first(port: &Port, request: Request, next: Next) -> Response {

@@ -4,8 +4,6 @@ use std::sync::Arc;
 
 use drydock_access::tokens::ID_CHARS;
 use drydock_access::{Admit, Change, NewToken, Trust, denied, members, tokens, users};
-use drydock_controller_hooks::host::caller::Caller;
-use drydock_controller_hooks::host::errors::ApiError;
 use drydock_kit::authorization::Permission;
 use drydock_model::error::AwsError;
 use drydock_model::error::Origin::Gap;
@@ -17,6 +15,8 @@ use drydock_proto::control::{
     ListTokensResponse, ListUsersRequest, ListUsersResponse, LookupEventsRequest, LookupEventsResponse,
     RevokeMemberRequest, UpdateTrustRequest, User,
 };
+use drydock_service_io::host::caller::Caller;
+use drydock_service_io::host::errors::ApiError;
 use drydock_tls::{Name, Role, Token, digest, random_word, root_digest};
 use futures_util::future::join_all;
 use sha2::{Digest as _, Sha256};

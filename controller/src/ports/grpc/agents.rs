@@ -3,8 +3,6 @@
 use std::sync::Arc;
 
 use drydock_access::MemberRow;
-use drydock_controller_hooks::host::caller::Rights;
-use drydock_controller_hooks::logs::read_embedded_metrics;
 use drydock_model::requests::logs;
 use drydock_proto::agent::agent_control_server::AgentControl;
 use drydock_proto::agent::controller_message::Message;
@@ -14,6 +12,8 @@ use drydock_proto::agent::{
     ReviewLogsRequest, ReviewLogsResponse,
 };
 use drydock_proto::control::ExecInput;
+use drydock_service_io::host::caller::Rights;
+use drydock_service_io::logs::read_embedded_metrics;
 use futures_util::stream::{BoxStream, StreamExt as _};
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;

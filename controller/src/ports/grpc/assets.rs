@@ -3,14 +3,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use drydock_controller_hooks::host::blobs::{BlobError, Kept};
-use drydock_controller_hooks::host::caller::Caller;
-use drydock_controller_hooks::host::errors::ApiError;
 use drydock_kit::authorization::Permission;
 use drydock_kit::blobs::BLOB_BYTES_MAX;
 use drydock_kit::hex;
 use drydock_proto::control::assets_server::Assets;
 use drydock_proto::control::{AssetLocation, PrepareAssetResponse, UploadAssetRequest, UploadAssetResponse};
+use drydock_service_io::host::blobs::{BlobError, Kept};
+use drydock_service_io::host::caller::Caller;
+use drydock_service_io::host::errors::ApiError;
 use md5::Md5;
 use serde_json::{Value, json};
 use sha2::Digest as _;

@@ -7,9 +7,9 @@ use std::sync::Arc;
 use drydock_consensus::snapshot::Walk;
 use drydock_consensus::snapshot::archive::Packing;
 use drydock_consensus::snapshot::envelope::{FileKey, TooLong};
-use drydock_controller_hooks::host::vault;
-use drydock_controller_hooks::host::view::Version;
 use drydock_proto::control::{BackupEncryption, BackupHeader, BackupPart};
+use drydock_service_io::host::vault;
+use drydock_service_io::host::view::Version;
 use drydock_state::query::timestamp;
 use futures_util::stream::{BoxStream, StreamExt as _};
 use prost::Message as _;
@@ -109,7 +109,7 @@ fn pack(
     }
     let Some((mut attachments, referenced)) = attachments else { return Ok(0) };
     let (mut missing, failed) =
-        (0, |error: drydock_controller_hooks::host::blobs::BlobError| Status::unavailable(error.to_string()));
+        (0, |error: drydock_service_io::host::blobs::BlobError| Status::unavailable(error.to_string()));
     for digest in blobs::backup::in_order(core, referenced) {
         let Some(mut parts) = runtime.block_on(blobs::backup::pack(core, digest)).map_err(failed)? else {
             missing += 1;

@@ -2,8 +2,6 @@
 
 use std::sync::Arc;
 
-use drydock_controller_hooks::host::errors::ApiError;
-use drydock_controller_hooks::host::view::Version;
 use drydock_model::arn::Scope;
 use drydock_model::error::AwsError;
 use drydock_proto::agent::{Usages, UsagesWanted};
@@ -18,6 +16,8 @@ use drydock_proto::control::{
     StatusResponse, SurveyRequest, SurveyResponse, TransferLeadershipRequest, TransferLeadershipResponse,
     WatchEventsRequest, WatchEventsResponse,
 };
+use drydock_service_io::host::errors::ApiError;
+use drydock_service_io::host::view::Version;
 use drydock_state::Millis;
 use drydock_state::query::{Arns, Query, Survey};
 use futures_util::stream::{BoxStream, StreamExt as _};
@@ -204,7 +204,7 @@ impl Control for ControlApi {
             true => (edges::own(&self.core), Vec::new()),
             false => edges::with_gaps(&self.core).await,
         };
-        let root_certificate = drydock_controller_hooks::elb::root_certificate(self.core.host())?.unwrap_or_default();
+        let root_certificate = drydock_service_io::elb::root_certificate(self.core.host())?.unwrap_or_default();
         Ok(Response::new(DescribeEdgesResponse { edges, root_certificate, machines_without_edge }))
     }
 

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use drydock_controller_hooks::host::view::Version;
-use drydock_controller_hooks::like_aws::PrivateZones;
 use drydock_discovery::directory::changes;
 use drydock_proto::resolver::directory_server::Directory;
 use drydock_proto::resolver::{ReportTrafficResponse, Traffic, Update, WatchRequest};
+use drydock_service_io::host::view::Version;
+use drydock_service_io::like_aws::PrivateZones;
 use drydock_state::State;
 use futures_util::stream::{BoxStream, StreamExt as _};
 use tokio::sync::mpsc;

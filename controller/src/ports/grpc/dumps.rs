@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use drydock_access::agents;
 use drydock_consensus::Role;
-use drydock_controller_hooks::host::blobs::BlobError;
-use drydock_controller_hooks::host::caller::Caller;
 use drydock_kit::managed::archive::{self, Archive, Part};
 use drydock_model::arn::Scope;
 use drydock_model::managed::DUMP_PART_BYTES;
 use drydock_proto::agent::{AppendDumpRequest, Blob, DescribeDumpResponse};
+use drydock_service_io::host::blobs::BlobError;
+use drydock_service_io::host::caller::Caller;
 use drydock_state::row::TaskRow;
 use drydock_state::{Command, Outcome};
 use tonic::{Status, Streaming};

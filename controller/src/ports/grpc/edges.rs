@@ -5,9 +5,6 @@ mod invocations;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use drydock_controller_hooks::apigateway::issuers;
-use drydock_controller_hooks::edges::{Tables, objects, sign_in};
-use drydock_controller_hooks::host::caller::Caller;
 use drydock_elb::routing;
 use drydock_proto::control::control_client::ControlClient;
 use drydock_proto::control::{DescribeEdgesRequest, Edge};
@@ -19,6 +16,9 @@ use drydock_proto::edge::{
 };
 use drydock_proto::elasticloadbalancingv2::TargetHealthStateEnum as State;
 use drydock_proto::raft::Measurements;
+use drydock_service_io::apigateway::issuers;
+use drydock_service_io::edges::{Tables, objects, sign_in};
+use drydock_service_io::host::caller::Caller;
 use drydock_state::balancing::gateways;
 use futures_util::future::join_all;
 use futures_util::stream::{BoxStream, StreamExt as _};

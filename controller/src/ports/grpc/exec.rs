@@ -3,15 +3,15 @@
 
 use std::sync::Arc;
 
-use drydock_controller_hooks::host::caller::{Caller, Rights};
-use drydock_controller_hooks::host::errors::ApiError;
-use drydock_controller_hooks::host::leadership::Where;
 use drydock_kit::authorization::Permission;
 use drydock_model::arn::Scope;
 use drydock_proto::agent::StartExec;
 use drydock_proto::agent::controller_message::Message;
 use drydock_proto::control::control_client::ControlClient;
 use drydock_proto::control::{ExecInput, ExecRequest, ExecTarget, exec_request};
+use drydock_service_io::host::caller::{Caller, Rights};
+use drydock_service_io::host::errors::ApiError;
+use drydock_service_io::host::leadership::Where;
 use drydock_state::State;
 use drydock_state::query::{ExecPlace, Query, not_connected};
 use futures_util::stream::{self, StreamExt as _};
@@ -137,7 +137,7 @@ fn find_place(state: &State, scope: &Scope, target: &mut ExecTarget) -> Result<E
         return Ok(place);
     }
     let place = query.exec_place(Some(&target.cluster), &target.task, Some(&target.container))?;
-    drydock_controller_hooks::like_aws::check_exec(state, scope, &place)?;
+    drydock_service_io::like_aws::check_exec(state, scope, &place)?;
     Ok(place)
 }
 

@@ -5,8 +5,7 @@ use std::sync::Arc;
 use drydock_access::dismissals::{self, DISMISS, DISMISSALS_MAX, RESTORE};
 use drydock_access::roles;
 use drydock_check::{Account, deployment, dismissal, live, network};
-use drydock_controller_hooks::host::caller::Rights;
-use drydock_controller_hooks::host::errors::ApiError;
+use drydock_explain::findings::resources;
 use drydock_kit::Keyring;
 use drydock_kit::Origin::{self, Gap};
 use drydock_kit::authorization::Permission;
@@ -16,7 +15,8 @@ use drydock_proto::control::{
     CheckDeploymentRequest, CheckDeploymentResponse, CheckPathRequest, CheckPathResponse, CheckRequest, CheckResponse,
     Coverage, DismissFindingRequest, Dismissal, DismissalChanged, RestoreFindingRequest,
 };
-use drydock_words::findings::resources;
+use drydock_service_io::host::caller::Rights;
+use drydock_service_io::host::errors::ApiError;
 use prost::Message as _;
 use tonic::{Request, Response, Status};
 

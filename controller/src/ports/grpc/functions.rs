@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use drydock_controller_hooks::host::caller::Rights;
-use drydock_controller_hooks::lambda::agents::Reports;
 use drydock_proto::agent::function_order::Order;
 use drydock_proto::agent::functions_server::Functions;
 use drydock_proto::agent::{FunctionCallers, FunctionOrder, FunctionReport};
+use drydock_service_io::host::caller::Rights;
+use drydock_service_io::lambda::agents::Reports;
 use futures_util::stream::{BoxStream, StreamExt as _};
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;

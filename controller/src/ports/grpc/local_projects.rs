@@ -6,8 +6,6 @@ use drydock_access::facts::{self, ProjectFactsRow};
 use drydock_access::local_projects::{self, DELETE, SCALE};
 use drydock_access::outside::{self, Policies};
 use drydock_access::sensitive;
-use drydock_controller_hooks::host::caller::Caller;
-use drydock_controller_hooks::host::errors::ApiError;
 use drydock_kit::Origin::Gap;
 use drydock_kit::authorization::Permission;
 use drydock_kit::{AwsError, SCHEMA_SEALED};
@@ -17,6 +15,8 @@ use drydock_proto::control::{
     ListLocalProjectsResponse, LocalActivity, LocalProjectChanged, PutLocalProjectRequest, PutOutsidePolicyRequest,
     ScaleLocalServiceRequest,
 };
+use drydock_service_io::host::caller::Caller;
+use drydock_service_io::host::errors::ApiError;
 use prost::Message as _;
 use tonic::{Request, Response, Status};
 

@@ -3,14 +3,14 @@
 
 use std::sync::Arc;
 
-use drydock_controller_hooks::host::errors::ApiError;
-use drydock_controller_hooks::host::leadership::Where;
 use drydock_model::arn::Scope;
 use drydock_proto::agent::controller_message::Message;
 use drydock_proto::agent::{StartLogRead, StopLogRead};
 use drydock_proto::control::control_client::ControlClient;
 use drydock_proto::control::{GetLogsRequest, LogLine};
 use drydock_proto::metadata::REGION_KEY;
+use drydock_service_io::host::errors::ApiError;
+use drydock_service_io::host::leadership::Where;
 use drydock_state::InstanceKey;
 use drydock_state::query::{self, Query};
 use futures_util::stream::{self, BoxStream, StreamExt as _};

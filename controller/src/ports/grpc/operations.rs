@@ -6,12 +6,12 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use bytes::Bytes;
-use drydock_controller_hooks::Client;
-use drydock_controller_hooks::host::answers::Answer;
-use drydock_controller_hooks::host::caller::Caller;
-use drydock_controller_hooks::host::errors::{ApiError, EXCEPTION_KEY};
 use drydock_proto::Encoded;
 use drydock_requests::{Request as Operation, entrance};
+use drydock_service_io::Client;
+use drydock_service_io::host::answers::Answer;
+use drydock_service_io::host::caller::Caller;
+use drydock_service_io::host::errors::{ApiError, EXCEPTION_KEY};
 use drydock_services::ALL;
 use futures_util::future::BoxFuture;
 use http::{HeaderMap, HeaderValue};
@@ -142,7 +142,7 @@ impl Handler {
 }
 
 /// Names the exception of what is refused before any code of ours sees it: a request that is too large, that is no protobuf, or
-/// whose operation doesn't exist. Every other refusal has its name from [`drydock_controller_hooks::host::errors`].
+/// whose operation doesn't exist. Every other refusal has its name from [`drydock_service_io::host::errors`].
 fn name_refusal(headers: &mut HeaderMap) {
     if headers.contains_key(EXCEPTION_KEY) {
         return;

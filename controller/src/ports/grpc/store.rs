@@ -4,10 +4,6 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use drydock_access::agents;
-use drydock_controller_hooks::host::blobs::BlobError;
-use drydock_controller_hooks::host::caller::{Caller, Rights};
-use drydock_controller_hooks::host::errors::ApiError;
-use drydock_controller_hooks::storage::images::Repository;
 use drydock_kit::authorization::Permission;
 use drydock_model::registry;
 use drydock_proto::agent::store_server::Store;
@@ -15,6 +11,10 @@ use drydock_proto::agent::{
     AppendDumpRequest, Blob, BlobBytes, DescribeDumpRequest, DescribeDumpResponse, FindImageRequest, FindImageResponse,
     FindObjectRequest, FindObjectResponse,
 };
+use drydock_service_io::host::blobs::BlobError;
+use drydock_service_io::host::caller::{Caller, Rights};
+use drydock_service_io::host::errors::ApiError;
+use drydock_service_io::storage::images::Repository;
 use futures_util::stream::BoxStream;
 use futures_util::{StreamExt as _, TryStreamExt as _};
 use serde_json::{Value, json};

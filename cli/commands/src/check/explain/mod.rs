@@ -7,7 +7,7 @@ mod tests;
 use clap::Args;
 use drydock_client::failure::Failure;
 use drydock_client::output::{Format, Screen, print};
-use drydock_words::nearest::nearest;
+use drydock_explain::nearest::nearest;
 use page::{Example, Page};
 use serde_json::json;
 

@@ -6,7 +6,7 @@ use drydock_client::client::{Client, Kind as CallKind};
 use drydock_client::failure::Failure;
 use drydock_kit::resources::{items, text};
 use drydock_proto::ssm::GetParameterRequest;
-use drydock_surroundings::{Kind, Need, Shape, StandIn, Surroundings, plain_value};
+use drydock_stand_ins::{Kind, Need, Shape, StandIn, Surroundings, plain_value};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -202,7 +202,7 @@ impl Question<'_> {
 
 #[cfg(test)]
 mod tests {
-    use drydock_surroundings::is_placeholder;
+    use drydock_stand_ins::is_placeholder;
 
     use super::*;
 

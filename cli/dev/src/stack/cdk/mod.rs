@@ -15,7 +15,7 @@ use drydock_commands::stack::assembly;
 use drydock_commands::stack::source::{Wanted, read, wrong};
 use drydock_project::plan::Cdk;
 use drydock_proto::control::{Doubt, DoubtfulResource};
-use drydock_surroundings::is_placeholder;
+use drydock_stand_ins::is_placeholder;
 use serde::Deserialize;
 use serde_json::{Value, json};
 

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use drydock_explain::defaults::{DEFAULT_ACCOUNT, DEFAULT_REGION};
 use drydock_kit::resources::{entries, items, text};
-use drydock_surroundings::{Need, Shape, plain_value};
-use drydock_words::defaults::{DEFAULT_ACCOUNT, DEFAULT_REGION};
+use drydock_stand_ins::{Need, Shape, plain_value};
 use serde_json::Value;
 
 use super::copy::{NESTED_STACK, breaks_constraints, function};

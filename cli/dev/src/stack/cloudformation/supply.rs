@@ -14,7 +14,7 @@ use drydock_kit::Scope;
 use drydock_kit::resources::{entries, items, text};
 use drydock_proto::control::StatusRequest;
 use drydock_proto::ssm::GetParameterRequest;
-use drydock_surroundings::{Kind, Need, Shape, Surroundings};
+use drydock_stand_ins::{Kind, Need, Shape, Surroundings};
 
 use super::copy::{self, ROOT, Roots};
 use super::needs::{self, Usage};

@@ -7,7 +7,7 @@ use drydock_cloudformation::{Keys, Outline, Unknowns, dry, placeholder};
 use drydock_kit::authorization::Arn;
 use drydock_kit::resources::{entries, items, text};
 use drydock_kit::{MockKeyring, Origin, Premise, Query, Scope, State};
-use drydock_surroundings::Kind;
+use drydock_stand_ins::Kind;
 use serde_json::{Value, json};
 
 use super::copy::{self, NESTED_STACK, ROOT, Roots, each, function};

@@ -4,7 +4,7 @@ use drydock_client::client::{Client, Kind};
 use drydock_client::failure::Failure;
 use drydock_kit::resources::{camel, items, text};
 use drydock_proto::ecs::{DescribeTaskDefinitionRequest, TaskDefinition};
-use drydock_surroundings::Surroundings;
+use drydock_stand_ins::Surroundings;
 use serde_json::{Value, json};
 use tokio::sync::mpsc::UnboundedReceiver;
 

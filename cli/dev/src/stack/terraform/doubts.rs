@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use drydock_proto::control::{Doubt, DoubtfulResource, Respect};
-use drydock_surroundings::Invention;
+use drydock_stand_ins::Invention;
 use drydock_terraform::{Block, Inputs};
 use serde_json::Value;
 

@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use drydock_check::offline::{self, refusal_findings};
+use drydock_explain::findings::SERVICE as SERVICE_TYPE;
 use drydock_proto::control::{DeclaredResource, Finding, FindingResource, ProjectFacts};
 use drydock_provider::{Blame, Note};
 use drydock_terraform::Block;
-use drydock_words::findings::SERVICE as SERVICE_TYPE;
 
 use super::doubts::{self, Guesses, ids_of};
 use super::report::Problem;

@@ -5,8 +5,8 @@ use std::path::Path;
 use drydock_client::failure::Failure;
 use drydock_client::load::request::read_text;
 use drydock_client::output::secrets;
+use drydock_explain::secrets::{is_likely_secret, leaves, likely_secrets, names_secret};
 use drydock_terraform::{Configuration, Sensitive};
-use drydock_words::secrets::{is_likely_secret, leaves, likely_secrets, names_secret};
 use serde::Deserialize;
 use serde_json::Value;
 

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use drydock_client::load::request::read_text;
-use drydock_words::secrets::is_likely_secret;
+use drydock_explain::secrets::is_likely_secret;
 
 use crate::project::env_file;
 

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
 use drydock_access::roles;
-use drydock_controller_hooks::host::caller::Rights;
-use drydock_controller_hooks::{Host, lambda, mail};
 use drydock_dashboard::screens::mail::{Brief, Message};
 use drydock_dashboard::{Function, Inventory};
 use drydock_kit::authorization::Permission;
 use drydock_model::arn::Scope;
 use drydock_proto::edge::Span;
+use drydock_service_io::host::caller::Rights;
+use drydock_service_io::{Host, lambda, mail};
 use drydock_state::State;
 
 pub(super) struct VisibleInventory<'a> {

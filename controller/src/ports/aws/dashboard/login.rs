@@ -5,10 +5,10 @@ use axum::extract::State;
 use axum::http::request::Parts;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
-use drydock_controller_hooks::host::caller::Caller;
-use drydock_controller_hooks::host::errors::ApiError;
 use drydock_dashboard::{Address, Page, Refusal, Screen};
 use drydock_kit::authorization::Permission;
+use drydock_service_io::host::caller::Caller;
+use drydock_service_io::host::errors::ApiError;
 
 use super::super::connections::{is_encrypted, is_private};
 use super::super::streams::{self, parameter};

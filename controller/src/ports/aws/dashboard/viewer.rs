@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use drydock_automation::metrics::Name;
-use drydock_controller_hooks::host::caller::Rights;
 use drydock_dashboard::logs::{LogRequest, Reading};
 use drydock_dashboard::{
     Address, Beside, Explains, Page, PageContext, Periods, Refusal, Screen, View, empty_screens, gather,
@@ -17,6 +16,7 @@ use drydock_proto::agent::{Usages, UsagesWanted};
 use drydock_proto::control::{
     ExplainServiceRequest, ExplainServiceResponse, ExplainTaskRequest, ExplainTaskResponse, Finding, LocalActivities,
 };
+use drydock_service_io::host::caller::Rights;
 use futures_util::{StreamExt as _, stream};
 use tonic::Status;
 
@@ -189,7 +189,7 @@ impl Viewer {
         self.beside.regions = [&core.scope.region].into_iter().chain(&status.other_regions).cloned().collect();
         self.beside.status = status;
         self.beside.local = local.unwrap_or_default();
-        self.beside.held_mail = drydock_controller_hooks::mail::count(&core.view.now().state);
+        self.beside.held_mail = drydock_service_io::mail::count(&core.view.now().state);
         self.beside.usages = usages.unwrap_or_default();
         self.beside.places = edges.into_iter().flat_map(|edge| edge.listeners).collect();
         self.beside.machines_without_edge = machines_without_edge;
@@ -225,7 +225,7 @@ async fn read(core: &Arc<Core>, mut reading: Reading, is_leaderless: bool, deadl
                 }
             }
             LogRequest::Group(request) => {
-                let page = drydock_controller_hooks::logs::search(core.host(), &scope, request).await?;
+                let page = drydock_service_io::logs::search(core.host(), &scope, request).await?;
                 reading.push_events(&page.events, now);
                 if !page.searched_log_streams.is_empty() {
                     reading.note_gap("an agent that has some of the lines isn't responding".to_owned());

@@ -2,8 +2,8 @@
 
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
-use drydock_controller_hooks::host::blobs::BlobError;
-use drydock_controller_hooks::host::errors::ApiError;
+use drydock_service_io::host::blobs::BlobError;
+use drydock_service_io::host::errors::ApiError;
 use serde_json::json;
 
 /// What ECR's exceptions are called here.

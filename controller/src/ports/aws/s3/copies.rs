@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::pin::pin;
 
-use drydock_controller_hooks::storage::buckets::{invalid_argument, precondition_failed};
+use drydock_service_io::storage::buckets::{invalid_argument, precondition_failed};
 use drydock_wire::s3::checksum::{DEFAULT_ALGORITHM, checksums};
 use futures_util::TryStreamExt as _;
 use percent_encoding::percent_decode_str;

@@ -8,10 +8,10 @@ use axum::body::Body;
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderValue, Method};
 use axum::response::Response;
-use drydock_controller_hooks::storage::buckets;
-use drydock_controller_hooks::storage::buckets::CorsRule;
 use drydock_kit::Query;
 use drydock_model::browsers::{Refusal, Way};
+use drydock_service_io::storage::buckets;
+use drydock_service_io::storage::buckets::CorsRule;
 
 use super::super::destination::Destination;
 use super::super::failure::Failure;

@@ -1,11 +1,11 @@
 //! The fields of requests and responses in which S3 departs from its model, or which only the port can write.
 
 use aws_smithy_types::date_time::{DateTime, Format};
-use drydock_controller_hooks::storage::buckets;
 use drydock_kit::Query;
 use drydock_model::error::ExceptionName;
 use drydock_protocols::{Misfit, Model};
 use drydock_requests::entrance::Rejection;
+use drydock_service_io::storage::buckets;
 use drydock_wire::s3::metadata;
 use serde_json::{Map, Value, json};
 

@@ -8,10 +8,10 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue, Uri};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
-use drydock_controller_hooks::host::caller::Caller;
 use drydock_kit::blobs::BLOB_BYTES_MAX;
 use drydock_kit::resources::{items, text};
 use drydock_protocols::{Answer, Protocol, Sent};
+use drydock_service_io::host::caller::Caller;
 use futures_util::{Stream, stream};
 use percent_encoding::utf8_percent_encode;
 use serde_json::Value;
@@ -148,7 +148,7 @@ fn tags_as_query(service: &'static Service, xml: &str) -> Result<String, Failure
     let sent = Sent { path: "/bucket/key", body: xml.as_bytes(), ..Sent::default() };
     let document = Protocol::RestXml.read(service.model(), "PutObjectTagging", &sent).ok();
     let request = document.and_then(|document| serde_json::from_slice::<Value>(&document).ok());
-    let request = request.ok_or_else(drydock_controller_hooks::storage::buckets::malformed)?;
+    let request = request.ok_or_else(drydock_service_io::storage::buckets::malformed)?;
     let pairs = items(&request["Tagging"]["TagSet"])
         .iter()
         .map(|tag| ["Key", "Value"].map(|part| escaped(&text(&tag[part]))).join("="));

@@ -3,8 +3,8 @@
 
 use std::collections::BTreeMap;
 
-use drydock_controller_hooks::storage::buckets::invalid_part;
 use drydock_model::error::Origin::Aws;
+use drydock_service_io::storage::buckets::invalid_part;
 use drydock_wire::s3::checksum::{DEFAULT_ALGORITHM, checksums, composite, full_object};
 use serde_json::{Value, json};
 

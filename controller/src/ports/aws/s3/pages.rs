@@ -7,10 +7,10 @@
 use axum::http::header::AUTHORIZATION;
 use axum::http::request::Parts;
 use drydock_access::agents;
-use drydock_controller_hooks::storage::buckets;
 use drydock_kit::Query;
 use drydock_kit::authorization::Permission;
 use drydock_model::browsers::{is_loopback, origin_of};
+use drydock_service_io::storage::buckets;
 use drydock_tls::TASK_TOKEN_PREFIX;
 
 use super::super::Port;

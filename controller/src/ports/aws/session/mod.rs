@@ -18,8 +18,6 @@ use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
-use drydock_controller_hooks::host::caller::Caller;
-use drydock_controller_hooks::host::errors::ApiError;
 use drydock_model::arn::short_name;
 use drydock_model::error::AwsError;
 use drydock_model::error::Origin::{self, Aws};
@@ -28,6 +26,8 @@ use drydock_proto::control::exec_input::Item as In;
 use drydock_proto::control::exec_output::Item as Out;
 use drydock_proto::control::{ExecCommand, ExecInput, ExecTarget, TerminalSize};
 use drydock_proto::ecs::{ExecuteCommandRequest, ExecuteCommandResponse, Session};
+use drydock_service_io::host::caller::Caller;
+use drydock_service_io::host::errors::ApiError;
 use drydock_state::query::{ExecPlace, Query};
 use drydock_wire::session::channel::{Channel, ClientMessage, SessionType, Stamp};
 use futures_sink::Sink as _;
@@ -354,7 +354,7 @@ impl Core {
         requests::tasks::execute_command(request)?;
         let query = Query::new(state, &caller.scope);
         let place = query.exec_place(request.cluster.as_deref(), request.task(), request.container.as_deref())?;
-        drydock_controller_hooks::like_aws::check_exec(state, &caller.scope, &place)?;
+        drydock_service_io::like_aws::check_exec(state, &caller.scope, &place)?;
         let command = command(request.command());
         let command =
             command.ok_or_else(|| AwsError::invalid_parameter(Aws, "The command can't be split into words."))?;

@@ -1,8 +1,6 @@
 //! StartSession, DescribeSessions and TerminateSession, for the containers that have ECS Exec.
 
 use drydock_access::agents;
-use drydock_controller_hooks::host::caller::Caller;
-use drydock_controller_hooks::host::errors::ApiError;
 use drydock_kit::Origin::{self, Aws, Gap};
 use drydock_kit::authorization::Permission;
 use drydock_kit::{AwsError, Scope, State, refused};
@@ -13,6 +11,8 @@ use drydock_proto::ssm::{
     DescribeSessionsRequest, DescribeSessionsResponse, StartSessionRequest, StartSessionResponse,
     TerminateSessionRequest, TerminateSessionResponse,
 };
+use drydock_service_io::host::caller::Caller;
+use drydock_service_io::host::errors::ApiError;
 use drydock_services::SessionTarget;
 use drydock_state::query::{ExecPlace, Query};
 use drydock_wire::session::channel::SessionType;
@@ -109,7 +109,7 @@ fn locate(state: &State, scope: &Scope, target: &str) -> Result<ExecPlace, AwsEr
         AwsError::validation(Origin::missing(&target.runtime_id), "The cluster has no such task or container.")
     })?;
     let place = query.exec_place(Some(target.cluster), target.task, Some(container.name()))?;
-    drydock_controller_hooks::like_aws::check_exec(state, scope, &place)?;
+    drydock_service_io::like_aws::check_exec(state, scope, &place)?;
     Ok(place)
 }
 

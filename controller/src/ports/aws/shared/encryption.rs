@@ -5,9 +5,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use axum::http::Version;
-use drydock_controller_hooks::elb::root_certificate;
-use drydock_controller_hooks::http::tls_config;
 use drydock_model::published::Directory;
+use drydock_service_io::elb::root_certificate;
+use drydock_service_io::http::tls_config;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::{ClientConfig, RootCertStore};

@@ -14,10 +14,10 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use drydock_controller_hooks::elb;
-use drydock_controller_hooks::host::view::Version;
 use drydock_model::published::{Directory, Listener, Reader, TASK_ENDPOINT, split_authority};
 use drydock_proto::control::Edge;
+use drydock_service_io::elb;
+use drydock_service_io::host::view::Version;
 use tokio::net::TcpStream;
 use tokio::time::Instant;
 

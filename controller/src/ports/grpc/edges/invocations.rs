@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use drydock_controller_hooks::lambda;
 use drydock_proto::edge::{InvokeFunctionRequest, InvokeFunctionResponse};
+use drydock_service_io::lambda;
 use futures_util::stream::{BoxStream, StreamExt as _, try_unfold};
 use tokio_util::sync::CancellationToken;
 use tonic::{Status, Streaming};

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use drydock_client::failure::Failure;
 use drydock_client::programs;
 use drydock_commands::stack::source::{read, wrong};
-use drydock_surroundings::{Invention, Need, plain_value};
+use drydock_stand_ins::{Invention, Need, plain_value};
 use serde::Deserialize;
 use serde_json::Value;
 

@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 use drydock_client::failure::Failure;
 use drydock_commands::stack::source::wrong;
 use drydock_project::plan::Terraform;
-use drydock_surroundings::Invention;
+use drydock_stand_ins::Invention;
 use evaluation::Evaluator;
 use module::Root;
 use source::Source;

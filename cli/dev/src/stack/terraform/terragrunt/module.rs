@@ -8,7 +8,7 @@ use drydock_client::failure::Failure;
 use drydock_commands::stack::source::{read, wrong};
 use drydock_project::hcl::parse;
 use drydock_project::plan::Terraform;
-use drydock_surroundings::{Need, Shape};
+use drydock_stand_ins::{Need, Shape};
 use drydock_terraform::read_variables;
 use hcl_edit::expr::Expression;
 use hcl_edit::parser::parse_expr;

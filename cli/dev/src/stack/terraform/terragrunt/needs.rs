@@ -1,6 +1,6 @@
 //! Works out the form of a value that must be invented, from the type of the variable or the function that receives it.
 
-use drydock_surroundings::{Need, Shape};
+use drydock_stand_ins::{Need, Shape};
 use hcl_edit::expr::{Expression, ObjectKey, TraversalOperator};
 
 pub(super) fn unnamed(shape: Shape) -> Need {

@@ -6,7 +6,7 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 
 use drydock_project::plan::Terraform;
-use drydock_surroundings::{Need, Shape};
+use drydock_stand_ins::{Need, Shape};
 use serde_json::{Value, json};
 
 use super::module::Root;

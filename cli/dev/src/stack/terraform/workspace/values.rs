@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use drydock_client::failure::Failure;
 use drydock_commands::stack::source::read;
-use drydock_surroundings::plain_value;
+use drydock_stand_ins::plain_value;
 use drydock_terraform::{Configuration, Unset, WORKSPACE};
 use serde_json::Value;
 

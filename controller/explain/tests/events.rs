@@ -1,8 +1,8 @@
 //! Events as people are told them.
 
+use drydock_explain::event::{INSTANCE_CHANGE, Teller};
 use drydock_proto::control::event::Detail;
 use drydock_proto::control::{ContainerInstanceStateChange, Event};
-use drydock_words::event::{INSTANCE_CHANGE, Teller};
 use expect_test::expect;
 use serde_json::{Value, json};
 

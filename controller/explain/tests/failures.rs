@@ -1,11 +1,11 @@
 //! Each way in which a task fails has its sentences.
 
+use drydock_explain::failure::{failure_line, failure_lines, has_log, in_short, of_task, task_failure_lines, to_blame};
+use drydock_explain::placement::placement_lines;
+use drydock_explain::service::{given_up, wait_lines, what_failed};
+use drydock_explain::typed::in_cluster;
 use drydock_proto::control::{ExplainServiceResponse, LogLine, TaskFailure};
 use drydock_proto::ecs::Container;
-use drydock_words::failure::{failure_line, failure_lines, has_log, in_short, of_task, task_failure_lines, to_blame};
-use drydock_words::placement::placement_lines;
-use drydock_words::service::{given_up, wait_lines, what_failed};
-use drydock_words::typed::in_cluster;
 use expect_test::{Expect, expect};
 use prost_types::Timestamp;
 use serde_json::{Value, json};

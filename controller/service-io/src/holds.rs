@@ -9,9 +9,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use drydock_access::outside::Policies;
 use drydock_discovery::api_targets;
 use drydock_elb::routing;
+use drydock_explain::warnings;
 use drydock_proto::control::{HeldTraffic, ServiceProblem};
 use drydock_proto::edge::{Table, Target};
-use drydock_words::warnings;
 
 use super::{Host, http, outbox};
 

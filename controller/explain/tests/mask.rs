@@ -1,11 +1,11 @@
 //! A mask finds its values in every form, and leaves the rest of a text readable.
 
+use drydock_explain::findings::{printable, printable_lines};
+use drydock_explain::mask::Mask;
+use drydock_explain::secrets::is_likely_secret;
 use drydock_proto::control::{
     CheckResponse, Comparison, Coverage, Finding, FindingResource, MissingFact, ResourceChange, ServiceCoverage,
 };
-use drydock_words::findings::{printable, printable_lines};
-use drydock_words::mask::Mask;
-use drydock_words::secrets::is_likely_secret;
 
 fn mask_of(values: &[&str]) -> Mask {
     let mut mask = Mask::new();

@@ -1,8 +1,8 @@
 //! Services that don't work although their tasks run.
 
+use drydock_explain::service::service_text;
+use drydock_explain::trouble;
 use drydock_proto::control::ExplainServiceResponse;
-use drydock_words::service::service_text;
-use drydock_words::trouble;
 use expect_test::expect;
 use serde_json::{Value, json};
 

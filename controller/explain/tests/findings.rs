@@ -1,7 +1,7 @@
 //! The list of what wasn't checked.
 
+use drydock_explain::findings::{Detail, lines};
 use drydock_proto::control::{Finding, FindingResource, Verdict};
-use drydock_words::findings::{Detail, lines};
 
 fn unchecked(name: &str, subnet: &str, cause: &str) -> Finding {
     let resource =

@@ -1,6 +1,6 @@
 //! Text that has to fit.
 
-use drydock_words::fit::{all_wrapped, apart, end, event, middle, wrapped};
+use drydock_explain::fit::{all_wrapped, apart, end, event, middle, wrapped};
 
 #[test]
 fn names_keep_both_ends_and_sentences_their_beginning() {
