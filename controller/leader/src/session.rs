@@ -11,6 +11,7 @@ use drydock_proto::agent::{
     controller_message::Message,
 };
 use drydock_state::command::RegisterInstance;
+use drydock_state::is_as_told;
 use drydock_state::query::agent;
 use drydock_state::row::InstanceRow;
 use drydock_state::{Command, InstanceKey, Millis, Outcome, State};
@@ -288,12 +289,12 @@ impl Session {
                 return Err(End::Deregistered(row.key));
             }
             // Unchanged and connected: the leader changed, or the stream broke for a moment. Nothing to agree upon.
-            Some(row) if row.agent_connected && row.is_as_told(&registration) => {
+            Some(row) if row.agent_connected && is_as_told(row, &registration) => {
                 self.phase = Phase::Joining(hello, row.key);
                 self.acts.push(Act::Join(row.key));
                 return Ok(());
             }
-            Some(row) if row.is_as_told(&registration) => (Some(row.key), Command::InstanceConnected(row.key)),
+            Some(row) if is_as_told(row, &registration) => (Some(row.key), Command::InstanceConnected(row.key)),
             _ => (None, Command::RegisterInstance(registration)),
         };
         self.phase = Phase::Registering(hello, known);

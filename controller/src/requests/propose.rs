@@ -136,7 +136,7 @@ impl Core {
         command: Command,
     ) -> Result<(Proposed, Arc<Version>), ApiError> {
         self.prepare_founding()?;
-        let since = command.since(&self.view.now().state);
+        let since = self.view.now().state.schema_of(&command);
         if self.next_schema() < since && self.can_finish_upgrade() {
             if let Some(error) = self.refusal_after_upgrade(&stamp, &caller, &command) {
                 let version = self.view.now();

@@ -5,11 +5,11 @@ use std::sync::Arc;
 use drydock_proto::state as wire;
 
 use crate::bodies::{Body, BodyStore, Move, bulky_kinds};
+use crate::digest::Row as _;
 use crate::document::DocumentKind;
 use crate::key::{DocumentKey, ScopeId};
 use crate::row::DocumentRow;
 use crate::services::Services;
-use crate::table::Row as _;
 use crate::tables::State;
 use crate::{KindName, references};
 

@@ -29,18 +29,6 @@ pub struct Capacity {
     pub strategy: Vec<CapacityProviderStrategyItem>,
 }
 
-/// The group by which placement counts a task: its own, and on Fargate that with its capacity provider, or with none. FARGATE and
-/// FARGATE_SPOT are spread each by itself (rule 2.4), and tasks of container instances know nothing of either.
-#[must_use]
-pub fn placement_group(group: &Arc<str>, fargate: Option<&str>, guest_of: Option<ClusterId>) -> Arc<str> {
-    let group = match fargate {
-        Some(name) => format!("{group} {name}").into(),
-        None => Arc::clone(group),
-    };
-    // A space is in no name of a group.
-    guest_of.map_or(group.clone(), |cluster| format!("{group} of {}", cluster.0).into())
-}
-
 /// A strategy with short names and ECS's defaults filled in.
 #[must_use]
 pub fn normalised(strategy: &[CapacityProviderStrategyItem]) -> Vec<CapacityProviderStrategyItem> {

@@ -9,6 +9,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::Arc;
 
 use drydock_model::arn::Scope;
+pub use drydock_schema::body::Damaged;
 use imbl::OrdSet;
 
 use crate::bodies::{Body, LostBody};
@@ -19,17 +20,6 @@ use crate::tables::State;
 
 /// The kind of the problems in `status`.
 pub const DAMAGE: &str = "damage";
-
-/// The document whose body is damaged.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Damaged(pub DocumentKey);
-
-impl Damaged {
-    /// Unwinds to the next [`reading`]. Unlike a panic, it prints nothing.
-    pub fn unwind(self) -> ! {
-        resume_unwind(Box::new(self))
-    }
-}
 
 /// Runs code that may read bodies. It must leave nothing half changed that is used afterwards.
 ///
@@ -54,15 +44,6 @@ impl Damage {
     /// Any entry may depend on the index of secondary keys.
     pub(crate) fn check_indexed(&self) -> Result<(), Damaged> {
         self.unindexed.get_min().map_or(Ok(()), |key| Err(Damaged(key.clone())))
-    }
-}
-
-impl DocumentRow {
-    /// This row with a body from elsewhere, if that is the same body.
-    #[must_use]
-    pub fn with_copy(&self, body: &[u8]) -> Option<Self> {
-        let copy = Self { key: self.key.clone(), body: Body::InMemory(body.into()) };
-        (copy.row_digest() == self.row_digest()).then_some(copy)
     }
 }
 

@@ -6,12 +6,12 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use drydock_model::placement::{EFS_DATA, EFS_FOLDER, EFS_PARTIAL};
+use drydock_model::placement::EFS_DATA;
 use drydock_model::status::{InstanceStatus, TaskDefinitionStatus};
 use drydock_proto::control::SplitFileSystem;
 
 use crate::key::InstanceKey;
-use crate::row::{DefinitionRow, InstanceRow};
+use crate::row::InstanceRow;
 use crate::tables::State;
 
 /// The reason why an instance can't run a task whose data is elsewhere. ECS has no such reason.
@@ -48,29 +48,6 @@ impl FileSystem {
 /// The name of the attribute that says where a file system's data is.
 pub(crate) fn attribute_of(file_system: &str) -> String {
     format!("{EFS_DATA}{file_system}")
-}
-
-impl DefinitionRow {
-    /// The ids of the file systems of its EFS volumes.
-    pub fn file_system_ids(&self) -> impl Iterator<Item = &str> {
-        let volumes = self.document.volumes.iter();
-        volumes.filter_map(|volume| Some(volume.efs_volume_configuration.as_ref()?.file_system_id()))
-    }
-}
-
-impl InstanceRow {
-    /// The id of its folder for EFS. `None` if its agent has no folder, or is too old to tell.
-    #[must_use]
-    pub fn efs_folder(&self) -> Option<Arc<str>> {
-        // A folder that has no readable marker can't be shown to be shared.
-        let unmarked = || self.info.attributes.contains_key(EFS_PARTIAL).then(|| self.key.to_string().into());
-        self.attribute(EFS_FOLDER).cloned().or_else(unmarked)
-    }
-
-    /// The ids of the file systems that its attributes name, each with the id of a folder.
-    pub(crate) fn efs_data(&self) -> impl Iterator<Item = (&str, &Arc<str>)> {
-        self.info.attributes.iter().filter_map(|(name, folder)| name.strip_prefix(EFS_DATA).zip(folder.as_ref()))
-    }
 }
 
 impl State {

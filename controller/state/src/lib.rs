@@ -1,4 +1,4 @@
-//! The replicated state: tables, indices, commands, `apply`, events, export and import.
+//! The replicated state: tables, indices, `apply`, queries, export and import.
 //!
 //! # Architecture invariants (each is held by a lint, a type or a test)
 //! - `apply` is a pure function of (state, entry). No clock, randomness, environment, thread, float or HashMap is used
@@ -11,7 +11,7 @@
 //! - What is derived (indices, counts, remaining resources) is changed in the same step as what it derives from.
 //! - Nothing disappears by itself: rows are removed by Reap alone.
 //!
-//! May depend on `drydock-model` and `drydock-proto` (ARCHITECTURE §1).
+//! May depend on `drydock-schema`, which has the stored types (ARCHITECTURE §1).
 #![forbid(unsafe_code)]
 
 mod addresses;
@@ -26,14 +26,11 @@ pub mod capacity;
 mod census;
 mod changes;
 mod checkpoints;
-pub mod codec;
-pub mod command;
 pub mod containment;
 pub mod damage;
 pub mod deleted_providers;
 mod document;
 mod ebs;
-pub mod event;
 pub mod file_systems;
 mod filing;
 pub mod fleet;
@@ -41,21 +38,17 @@ pub mod hosts;
 mod id_map;
 mod index;
 mod instance_tasks;
-pub mod key;
 pub mod local_projects;
 pub mod machines;
 mod managed_instances;
 pub mod memo;
 mod migration;
 pub mod network;
-pub mod outcome;
-pub mod plan;
 mod posts;
 pub mod query;
 pub mod quotas;
 mod references;
 pub mod registries;
-pub mod row;
 pub mod security_groups;
 pub mod service_connect;
 pub mod services;
@@ -65,7 +58,6 @@ mod subjects;
 pub mod subnets;
 mod table;
 mod tables;
-mod texts;
 pub mod timer;
 mod vpc;
 mod write;
@@ -73,12 +65,14 @@ mod write;
 pub use apply::{
     Answer, Apply, CHECKPOINT_EVERY, CHECKPOINTS_MAX, ClockShift, DEPLOYMENTS_KEPT_MAX, DaemonTask, Fail,
     LOG_GROUPS_MAX, LOG_STREAMS_MAX, ManagedTask, PARAMETER_VERSIONS_MAX, PARAMETERS_MAX, SECRET_VERSIONS_MAX,
-    SECRETS_MAX, TASK_SETS_MAX,
+    SECRETS_MAX, TASK_SETS_MAX, is_as_told,
 };
 pub use census::Census;
 pub use command::{Command, Envelope};
 pub use document::{Document, DocumentKind, Documents, Keys};
 pub use drydock_model::kind_name::KindName;
+pub use drydock_schema::{codec, command, event, key, outcome, plan, row};
+use drydock_schema::{digest, texts};
 pub use event::{Event, EventKind};
 pub use index::{ClusterCounts, TaskCounts};
 pub use key::{

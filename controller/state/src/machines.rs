@@ -12,11 +12,9 @@ use drydock_model::resources::{Available, Needs, Ports};
 use drydock_proto::ecs::NetworkMode;
 
 use crate::command::{RegisterInstance, SCHEMA_FAIR_STORES};
+pub use crate::row::LAUNCHED;
 use crate::row::{DefinitionRow, InstanceRow};
 use crate::tables::State;
-
-/// The attribute of an agent that was started for a machine of ListMachines. Such an agent belongs to its EC2 instance, and ends with it.
-pub const LAUNCHED: &str = "drydock.launched";
 
 /// Whether a task's ports are its machine's own.
 #[must_use]
@@ -44,13 +42,6 @@ impl<'a> Machine<'a> {
             left.taken_tcp.add(&wanted(&needs.tcp, &theirs.tcp));
             left.taken_udp.add(&wanted(&needs.udp, &theirs.udp));
         }
-    }
-}
-
-impl InstanceRow {
-    /// Whether its agent has the attribute [`LAUNCHED`].
-    pub(crate) fn is_launched(&self) -> bool {
-        self.info.attributes.contains_key(LAUNCHED)
     }
 }
 

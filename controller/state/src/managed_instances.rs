@@ -5,59 +5,13 @@ use std::sync::Arc;
 use drydock_model::capacity::items;
 use drydock_model::error::AwsError;
 use drydock_model::error::Origin::Aws;
-use drydock_model::managed_instances::{ADMITTED, ATTRIBUTE, DAEMON_PREFIX};
-use drydock_model::status::InstanceStatus;
+use drydock_model::managed_instances::DAEMON_PREFIX;
 use drydock_proto::ecs;
 
 use crate::capacity::Capacity;
-use crate::key::{CapacityProviderKey, ClusterId, DefinitionKey};
-use crate::row::{CapacityProviderRow, InstanceRow, TaskRow};
+use crate::key::{CapacityProviderKey, ClusterId};
+use crate::row::{CapacityProviderRow, TaskRow};
 use crate::tables::State;
-
-impl CapacityProviderRow {
-    /// The settings of a provider of Managed Instances.
-    #[must_use]
-    pub fn managed(&self) -> Option<&ecs::ManagedInstancesProvider> {
-        self.document.managed_instances_provider.as_ref()
-    }
-}
-
-impl InstanceRow {
-    /// Whether a provider of Managed Instances has launched the instance.
-    #[must_use]
-    pub fn is_managed(&self) -> bool {
-        self.info.put.contains_key(ATTRIBUTE)
-    }
-
-    /// Whether this is a managed instance that has been opened to the tasks of applications.
-    #[must_use]
-    pub fn is_admitted(&self) -> bool {
-        self.info.put.get(ATTRIBUTE).is_some_and(|value| value.as_deref() == Some(ADMITTED))
-    }
-
-    /// Whether this is a managed instance that still waits for its daemons.
-    #[must_use]
-    pub fn is_registering(&self) -> bool {
-        self.status == InstanceStatus::Active && self.is_managed() && !self.is_admitted()
-    }
-}
-
-impl DefinitionKey {
-    /// The family of the daemon task definition that this definition is a copy of.
-    #[must_use]
-    pub fn daemon_family(&self) -> Option<&str> {
-        self.family.strip_prefix(DAEMON_PREFIX)
-    }
-}
-
-impl TaskRow {
-    /// The name of the daemon that the task belongs to.
-    #[must_use]
-    pub fn daemon(&self) -> Option<&str> {
-        // RunTask can give any group to a task, so the group alone proves nothing.
-        self.definition.daemon_family().and(self.group.strip_prefix(DAEMON_PREFIX))
-    }
-}
 
 impl State {
     /// A cluster's provider of Managed Instances, by its name.

@@ -4,11 +4,20 @@
 
 use crate::State;
 use crate::command::SCHEMA_RELEASED;
+use crate::command::{Command, SCHEMA_CALLS};
 
 impl State {
     /// Whether the state is waiting for that entry.
     #[must_use]
     pub fn needs_migration(&self) -> bool {
         self.epoch() > 0 && self.schema() < SCHEMA_RELEASED
+    }
+}
+
+impl State {
+    /// The first schema that has the command.
+    #[must_use]
+    pub fn schema_of(&self, command: &Command) -> u32 {
+        command.since(&|operation| self.other_services().map_or(SCHEMA_CALLS, |services| services.since(operation)))
     }
 }

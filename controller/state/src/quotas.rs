@@ -5,12 +5,9 @@ use drydock_model::capacity::FARGATE_SPOT;
 use drydock_proto::ecs::LaunchType;
 
 use crate::key::ClusterId;
+pub use crate::row::{CLUSTERS_MAX, INSTANCES_A_CLUSTER_MAX};
 use crate::tables::State;
 
-/// Clusters of an account in a region that are ACTIVE.
-pub const CLUSTERS_MAX: u64 = 10_000;
-/// Container instances of a cluster that are ACTIVE or DRAINING.
-pub const INSTANCES_A_CLUSTER_MAX: u64 = 5_000;
 /// What ECS says where no vCPU is left.
 pub const NO_VCPUS: &str = "You've reached the limit on the number of vCPUs you can run concurrently";
 

@@ -12,13 +12,16 @@ use wire::chunk::Chunk as Part;
 use crate::bodies::BodyStore;
 use crate::bulk_import::BulkImport;
 use crate::codec::{Bad, Launches, from_names, from_settings, names, settings};
+use crate::codec::{EarlierRows, Shared};
 use crate::command::{SCHEMA_ACCOUNTS, SCHEMA_CALLS, SCHEMA_FAIR_STORES, SCHEMA_KEPT_DATA, SCHEMA_STRICTER};
+use crate::digest::digest_of;
 use crate::filing::Filing;
+use crate::key::DefinitionKey;
 use crate::key::ScopeId;
 use crate::references;
+use crate::row::TaskOwner;
 use crate::row::{Counters, Names};
 use crate::services::Services;
-use crate::table::digest_of;
 use crate::tables::{Feed, State, StoredRows};
 
 /// The newest format of snapshots that this build reads. A snapshot has the first one until an entry was applied that the first
@@ -349,5 +352,20 @@ impl Import {
         }
         self.state.lacks_agent_hashes |= found != trailer.digest;
         Ok(self.state)
+    }
+}
+
+impl EarlierRows for State {
+    fn definition_key(&self, key: &DefinitionKey) -> Option<DefinitionKey> {
+        self.definition(key).map(|row| row.key.clone())
+    }
+
+    fn shared_by(&self, owner: TaskOwner) -> Option<Shared> {
+        let service = self.service(owner.service)?;
+        let deployment = self.deployment(owner.service.deployment(owner.deployment)).map(|row| &row.started_by);
+        let task_set = || self.task_set(owner.service.task_set(owner.deployment)).map(|row| &row.started_by);
+        let started_by = deployment.or_else(task_set)?;
+        let revision = self.revision(owner.service.revision(owner.revision))?;
+        Some((Arc::clone(&revision.launch), Arc::clone(&service.group), Some(Arc::clone(started_by))))
     }
 }

@@ -1,9 +1,8 @@
 //! What the cluster query language asks of an instance, as the state knows it (rule 2.4).
 
 use drydock_model::query::Subjects;
-use drydock_model::status::{DesiredStatus, TaskStatus};
 
-use crate::row::{InstanceRow, TaskRow};
+use crate::row::InstanceRow;
 use crate::tables::State;
 
 /// An instance as a subject of expressions.
@@ -13,15 +12,6 @@ pub struct InstanceSubjects<'a> {
     pub state: &'a State,
     /// It.
     pub row: &'a InstanceRow,
-}
-
-impl TaskRow {
-    /// Whether it counts where placement asks which tasks are where: it should run, and hasn't begun to end. As in ECS,
-    /// a task that is told to stop doesn't count any more, even while it runs.
-    #[must_use]
-    pub fn counts_for_placement(&self) -> bool {
-        self.desired_status == DesiredStatus::Running && self.last_status <= TaskStatus::Running
-    }
 }
 
 impl Subjects for InstanceSubjects<'_> {

@@ -11,6 +11,7 @@ use imbl::OrdMap;
 use prost::Message as _;
 
 use crate::codec::{Bad, Fields, FromWire as _, Launches};
+use crate::digest::Row;
 use crate::index::Indices;
 use crate::key::ScopeId;
 use crate::row::{
@@ -19,7 +20,7 @@ use crate::row::{
     SecretRow, SecretVersionRow, ServiceEventsRow, ServiceRow, Settings, SubnetRow, TaskRow, TaskSetRow, TokenRow,
 };
 use crate::services::Attached;
-use crate::table::{Row, Table};
+use crate::table::Table;
 
 /// Writes a table's next row, as [`wire::Rows`] with it alone, at the end of a chunk; `false` where there is none.
 pub(crate) type Feed<'a> = Box<dyn FnMut(&mut Vec<u8>) -> bool + 'a>;

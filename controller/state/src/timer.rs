@@ -5,19 +5,19 @@
 //! same entry, or does neither if the document has changed. A new leader can therefore repeat any proposal safely, provided that the
 //! call or [`Timed::complete`] changes the document.
 
-use drydock_model::error::AwsError;
 use drydock_model::lineage::Lineage;
 use serde_json::Value;
 
 use crate::KindName;
 use crate::apply::{Answer, Apply, Fail};
-use crate::command::{Call, Command};
+use crate::command::Call;
 use crate::document::{Document, read};
 use crate::key::{DocumentKey, Millis};
 use crate::outcome::Outcome;
 use crate::query::Query;
 use crate::row::DocumentRow;
 use crate::tables::State;
+pub use drydock_schema::command::{ForDocument, Refusal};
 
 /// What a document wants next.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -44,21 +44,6 @@ impl Next {
     #[must_use]
     pub fn call(service: &str, operation: &str, request: Value) -> Self {
         Self::Call { service: service.to_owned(), operation: operation.to_owned(), request }
-    }
-}
-
-/// Why a call for a document was refused.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Refusal {
-    /// AWS's name of the exception: `ServiceNotFoundException`.
-    pub exception: String,
-    /// The exception's message.
-    pub message: String,
-}
-
-impl From<AwsError> for Refusal {
-    fn from(error: AwsError) -> Self {
-        Self { exception: error.name.as_str().to_owned(), message: error.message }
     }
 }
 
@@ -158,19 +143,6 @@ impl Timer {
     pub fn is_for(&self, key: &DocumentKey) -> bool {
         *key.kind == *self.kind && key.name.starts_with(self.prefix)
     }
-}
-
-/// A write that a document asked for. The document is in the envelope's region and account.
-#[derive(Debug, Clone, PartialEq)]
-pub struct ForDocument {
-    /// The [`Document::KIND`].
-    pub kind: String,
-    /// The document's name.
-    pub name: String,
-    /// The [`DocumentRow::version`] that asked.
-    pub version: u64,
-    /// The write, or the reason why the leader refused the request.
-    pub command: Result<Command, Refusal>,
 }
 
 impl Apply<'_> {

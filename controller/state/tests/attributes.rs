@@ -6,6 +6,7 @@ use drydock_model::resources::Available;
 use drydock_proto::ecs;
 use drydock_state::command::RegisterInstance;
 use drydock_state::fleet::SHARED_VALUES_MAX;
+use drydock_state::is_as_told;
 use drydock_state::{Command, Outcome};
 use drydock_world::World;
 use drydock_world::script::{check_replay, step};
@@ -133,7 +134,7 @@ fn a_registration_is_news_where_anything_differs() {
     world.instances.insert("i0".to_owned(), row.key);
     put(&mut world, "i0", &[("gpu", "")]);
     let row = world.state.instance(row.key).unwrap();
-    assert!(row.is_as_told(&first), "what was put is nobody's news");
+    assert!(is_as_told(row, &first), "what was put is nobody's news");
     for news in [
         RegisterInstance { capacity: Available { cpu: 2_048, ..first.capacity.clone() }, ..first.clone() },
         RegisterInstance { attributes: Vec::new(), ..first.clone() },
@@ -144,7 +145,7 @@ fn a_registration_is_news_where_anything_differs() {
         RegisterInstance { serves: Serves::Both, ..first.clone() },
         RegisterInstance { capacity_provider: "blue".into(), ..first },
     ] {
-        assert!(!row.is_as_told(&news), "{news:?}");
+        assert!(!is_as_told(row, &news), "{news:?}");
     }
 }
 

@@ -34,7 +34,7 @@ impl Controller {
     /// lack what the command needs.
     pub(super) fn write(&mut self, call: Call, command: Command, term: u64, confirmed: bool, now: Moment) {
         let seed = self.random.wide();
-        if self.next_schema() < command.since(&self.state) {
+        if self.next_schema() < self.state.schema_of(&command) {
             let why = "not all controllers have this release".to_owned();
             return self.out.push(Out::Answer(call, Fate::Unavailable(why)));
         }

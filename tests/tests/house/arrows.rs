@@ -81,8 +81,14 @@ const TABLE: &[Row] = &[
         never: OUTSIDE,
     },
     Row {
-        krate: "drydock-state",
+        krate: "drydock-schema",
         ours: &["drydock-model"],
+        others: Some(&["prost", "prost-types", "serde_json", "siphasher", "thiserror"]),
+        never: OUTSIDE,
+    },
+    Row {
+        krate: "drydock-state",
+        ours: &["drydock-schema"],
         others: Some(&[
             "base64",
             "crc32c",

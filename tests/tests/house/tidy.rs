@@ -19,6 +19,7 @@ const LONG_FUNCTIONS: &[(&str, &str)] = &[];
 const PURE: &[&str] = &[
     "proto/policy",
     "proto/model",
+    "controller/schema",
     "controller/state",
     "controller/reconcile",
     "controller/leader",

@@ -10,9 +10,9 @@ use drydock_model::rebalancing::ZONE;
 use drydock_model::resources::Needs;
 use drydock_proto::ecs::{self, LaunchType, NetworkConfiguration};
 use drydock_state::balancing::groups::preferred_zones;
-use drydock_state::capacity::placement_group;
 use drydock_state::file_systems::FileSystem;
 use drydock_state::hosts::moved;
+use drydock_state::row::placement_group;
 use drydock_state::row::{DefinitionRow, InstanceRow, RevisionRow, ServiceRow};
 use drydock_state::{ClusterId, DefinitionKey, InstanceSubjects, State};
 

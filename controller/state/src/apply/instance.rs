@@ -95,15 +95,6 @@ fn info_again(register: &RegisterInstance, known: &InstanceInfo) -> InstanceInfo
     info
 }
 
-impl InstanceRow {
-    /// Whether its agent's registration says nothing new: the same again would change nothing. Tags aren't compared: they are given
-    /// with the first registration, and TagResource changes them.
-    #[must_use]
-    pub fn is_as_told(&self, register: &RegisterInstance) -> bool {
-        self.registered == register.capacity && *self.info == info_again(register, &self.info)
-    }
-}
-
 impl Apply<'_> {
     /// Registers and connects. A known token is the same instance again, with what it says of itself now; after
     /// deregistration it is a new one.
@@ -361,4 +352,11 @@ impl Apply<'_> {
         row.tags = tags.into();
         self.state.put_instance(row);
     }
+}
+
+/// Whether an agent's registration says nothing new about its instance. Tags aren't compared: they are given with the first
+/// registration, and TagResource changes them.
+#[must_use]
+pub fn is_as_told(row: &InstanceRow, register: &RegisterInstance) -> bool {
+    row.registered == register.capacity && *row.info == info_again(register, &row.info)
 }

@@ -60,6 +60,7 @@ use drydock_model::ids::Ids;
 use drydock_model::lineage::Lineage;
 use drydock_model::rules::Rules;
 use drydock_proto::ecs::LaunchType;
+pub use instance::is_as_told;
 pub use log::{LOG_GROUPS_MAX, LOG_STREAMS_MAX};
 pub use managed::ManagedTask;
 pub use parameter::{PARAMETER_VERSIONS_MAX, PARAMETERS_MAX};

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use drydock_model::status::{ContainerStatus, DesiredStatus, HealthStatus, StopCode, TaskStatus};
+use drydock_model::status::{DesiredStatus, StopCode, TaskStatus};
 
 use super::lifecycle::Why;
 use super::{Answer, Apply};
@@ -210,23 +210,5 @@ fn folded(known: Option<&ContainerRow>, report: &ContainerReport, texts: &mut Te
         network_bindings: report.network_bindings.as_slice().into(),
         network_interfaces: report.network_interfaces.as_slice().into(),
         restart_count: report.restart_count.max(known.map_or(0, |known| known.restart_count)),
-    }
-}
-
-impl ContainerRow {
-    /// A container of which nothing was said yet.
-    #[must_use]
-    pub fn pending() -> Self {
-        Self {
-            last_status: ContainerStatus::Pending,
-            exit_code: None,
-            reason: None,
-            runtime_id: None,
-            image_digest: None,
-            health: HealthStatus::Unknown,
-            network_bindings: Box::default(),
-            network_interfaces: Box::default(),
-            restart_count: 0,
-        }
     }
 }

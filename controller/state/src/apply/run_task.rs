@@ -22,13 +22,13 @@ use super::stored_only::check_volumes_are_available;
 use super::{Answer, Apply};
 use crate::capacity::{Capacity, WAITING_MAX};
 use crate::command::{Placement, RunTask, SCHEMA_ACCOUNTS, SCHEMA_CALLS, SCHEMA_CORRECTED};
+use crate::digest::digest_of;
 use crate::file_systems::OUT_OF_REACH;
 use crate::key::{ClusterId, TaskKey, TokenKey, TokenKind};
 use crate::machines::is_in_host_mode;
 use crate::outcome::{Halt, Outcome};
 use crate::quotas::NO_VCPUS;
 use crate::row::{ClusterRow, DefinitionRow, InstanceRow, TaskLaunch, TaskRow, TokenResult, TokenRow, list};
-use crate::table::digest_of;
 
 /// Domain of the digests of requests.
 const REQUEST: u8 = 128;

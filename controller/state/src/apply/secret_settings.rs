@@ -11,7 +11,6 @@ use drydock_proto::secretsmanager as sm;
 
 use super::secret::SECRETS_MAX;
 use super::{Answer, Apply};
-use crate::command::SecretChange;
 use crate::key::SecretKey;
 use crate::outcome::Outcome;
 use crate::row::SecretRow;
@@ -23,28 +22,6 @@ const REPLICAS_MAX: usize = 50;
 const DEFAULT_KEY: &str = "alias/aws/secretsmanager";
 /// RDS rotates the secrets with this prefix itself, so they need no function.
 const MANAGED_BY_RDS: &str = "rds!";
-
-impl SecretChange {
-    /// Whether the change has settings that releases before [`crate::command::SCHEMA_KEPT_DATA`] refuse or don't know.
-    pub(crate) fn has_settings(&self) -> bool {
-        match self {
-            Self::Create(request, _) => {
-                !request.add_replica_regions.is_empty()
-                    || request.force_overwrite_replica_secret()
-                    || !request.r#type().is_empty()
-            }
-            Self::Update(request, _) => !request.r#type().is_empty(),
-            Self::Put(request, _) => request.rotation_token.is_some(),
-            Self::Delete(_) | Self::Restore(_) | Self::Tag(_) | Self::Untag(_) | Self::Stage(_) => false,
-            Self::PutPolicy(_)
-            | Self::DeletePolicy(_)
-            | Self::Rotate(_)
-            | Self::CancelRotation(_)
-            | Self::Replicate(_)
-            | Self::RemoveReplicas(_) => true,
-        }
-    }
-}
 
 impl Apply<'_> {
     pub(super) fn put_secret_policy(&mut self, request: &sm::PutResourcePolicyRequest) -> Answer {

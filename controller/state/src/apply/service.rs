@@ -21,11 +21,11 @@ use super::service_config::{Config, launch_type_of, sets_connectors};
 use super::{Answer, Apply, Fail};
 use crate::capacity::normalised;
 use crate::command::{SCHEMA_ACCOUNTS, SCHEMA_CORRECTED, SCHEMA_KEPT_DATA, SCHEMA_STRICTER};
+use crate::digest::digest_of;
 use crate::event::{EventKind, Level};
 use crate::key::{Key, Millis, ServiceKey, TokenKind};
 use crate::outcome::{Halt, Outcome};
 use crate::row::{ClusterRow, RevisionRow, ServiceProgress, ServiceRow, TokenResult, TokenRow};
-use crate::table::digest_of;
 
 /// Domain of the digests of requests.
 const REQUEST: u8 = 129;

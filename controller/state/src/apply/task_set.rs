@@ -16,11 +16,11 @@ use super::plan::{Made, Miss};
 use super::run_task::token_of;
 use super::service_config::Config;
 use super::{Answer, Apply, Fail};
+use crate::digest::digest_of;
 use crate::key::{Key, ServiceKey, TaskSetKey, TokenKind};
 use crate::outcome::{Halt, Outcome};
 use crate::plan::{CreateTask, DropReason, PutServiceEvent, SetTaskSet};
 use crate::row::{ClusterRow, ServiceProgress, ServiceRow, TaskSetRow, TokenResult, TokenRow};
-use crate::table::digest_of;
 
 /// Domain of the digests of requests.
 const REQUEST: u8 = 130;

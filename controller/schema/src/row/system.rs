@@ -6,7 +6,6 @@ use drydock_model::managed::Engines;
 use drydock_proto::ecs;
 
 use crate::key::{Millis, ServiceKey, TaskKey, TaskSetKey, TokenKey};
-use crate::quotas::{CLUSTERS_MAX, INSTANCES_A_CLUSTER_MAX};
 
 /// What a clientToken led to, so that a retry gets the same answer.
 #[derive(Debug, Clone, PartialEq)]
@@ -199,3 +198,8 @@ pub struct Counters {
     /// Highest schema of all entries applied, from [`crate::command::SCHEMA_ACCOUNTS`] on; 0 before.
     pub schema: u32,
 }
+
+/// Clusters of an account in a region that are ACTIVE.
+pub const CLUSTERS_MAX: u64 = 10_000;
+/// Container instances of a cluster that are ACTIVE or DRAINING.
+pub const INSTANCES_A_CLUSTER_MAX: u64 = 5_000;

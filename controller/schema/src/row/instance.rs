@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use drydock_model::capacity::Serves;
+use drydock_model::managed_instances::{ADMITTED, ATTRIBUTE};
+use drydock_model::placement::{EFS_DATA, EFS_FOLDER, EFS_PARTIAL};
 use drydock_model::resources::Available;
 use drydock_model::status::InstanceStatus;
 use drydock_proto::ecs;
@@ -133,4 +135,43 @@ impl InstanceRow {
     pub fn takes_tasks(&self) -> bool {
         self.status == InstanceStatus::Active && self.agent_connected
     }
+
+    /// The id of its folder for EFS. `None` if its agent has no folder, or is too old to tell.
+    #[must_use]
+    pub fn efs_folder(&self) -> Option<Arc<str>> {
+        // A folder that has no readable marker can't be shown to be shared.
+        let unmarked = || self.info.attributes.contains_key(EFS_PARTIAL).then(|| self.key.to_string().into());
+        self.attribute(EFS_FOLDER).cloned().or_else(unmarked)
+    }
+
+    /// The ids of the file systems that its attributes name, each with the id of a folder.
+    pub fn efs_data(&self) -> impl Iterator<Item = (&str, &Arc<str>)> {
+        self.info.attributes.iter().filter_map(|(name, folder)| name.strip_prefix(EFS_DATA).zip(folder.as_ref()))
+    }
+
+    /// Whether a provider of Managed Instances has launched the instance.
+    #[must_use]
+    pub fn is_managed(&self) -> bool {
+        self.info.put.contains_key(ATTRIBUTE)
+    }
+
+    /// Whether this is a managed instance that has been opened to the tasks of applications.
+    #[must_use]
+    pub fn is_admitted(&self) -> bool {
+        self.info.put.get(ATTRIBUTE).is_some_and(|value| value.as_deref() == Some(ADMITTED))
+    }
+
+    /// Whether this is a managed instance that still waits for its daemons.
+    #[must_use]
+    pub fn is_registering(&self) -> bool {
+        self.status == InstanceStatus::Active && self.is_managed() && !self.is_admitted()
+    }
+
+    /// Whether its agent has the attribute [`LAUNCHED`].
+    pub fn is_launched(&self) -> bool {
+        self.info.attributes.contains_key(LAUNCHED)
+    }
 }
+
+/// The attribute of an agent that was started for a machine of ListMachines. Such an agent belongs to its EC2 instance, and ends with it.
+pub const LAUNCHED: &str = "drydock.launched";

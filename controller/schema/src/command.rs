@@ -5,6 +5,7 @@
 use drydock_model::arn::Scope;
 use drydock_model::capacity::Serves;
 use drydock_model::doubts::Doubtful as _;
+use drydock_model::error::AwsError;
 use drydock_model::requests::deployment_configuration::has_idle_bake_time;
 use drydock_model::resources::Available;
 use drydock_model::status::{ContainerStatus, HealthStatus, StopCode, TaskStatus};
@@ -13,8 +14,6 @@ use drydock_proto::{ecs, logs, secretsmanager as sm, ssm};
 use crate::key::{InstanceKey, Key, Millis, TaskKey};
 use crate::plan::Plan;
 use crate::row::{AttachmentRow, BindingRow, InterfaceRow, Names, Sealed, Settings, TargetRow};
-use crate::tables::State;
-use crate::timer::ForDocument;
 
 /// The version of the command encoding that this build writes, and the highest that it reads. Since 2, ids of new tasks sort by
 /// their age; entries of 1 give the ids that they gave when they were written. Since 3, rules that were obeyed
@@ -27,10 +26,10 @@ use crate::timer::ForDocument;
 /// A release that adds a write to any service has a new schema.
 pub const SCHEMA: u32 = 9;
 /// The first whose tasks have such ids.
-pub(crate) const SCHEMA_AGED_IDS: u32 = 2;
+pub const SCHEMA_AGED_IDS: u32 = 2;
 /// The first whose rollbacks restore the whole revision, whose deadlines have room for the timeouts of containers, and whose
 /// overrides are checked as a registration is.
-pub(crate) const SCHEMA_CORRECTED: u32 = 3;
+pub const SCHEMA_CORRECTED: u32 = 3;
 /// The first that the first release can't read. An entry of an earlier schema has the effect that it has there, to the byte: members
 /// of both releases apply it side by side.
 pub const SCHEMA_ACCOUNTS: u32 = 4;
@@ -135,7 +134,7 @@ pub enum Command {
     /// Rows whose retention is over.
     Reap(Vec<Key>),
 
-    /// Compares digests: see [`crate::State::latest_checkpoint`].
+    /// Compares digests: see `drydock_state::State::latest_checkpoint`.
     Checkpoint {
         index: u64,
         digest: u64,
@@ -152,7 +151,7 @@ pub enum Command {
     Parameter(ParameterChange),
     /// Changes the secrets store.
     Secret(SecretChange),
-    /// A write of a service beside ECS, which the attached [`crate::services::Services`] apply.
+    /// A write of a service beside ECS, which the attached `drydock_state::services::Services` apply.
     Call(Call),
     /// A write whose result reaches the document that asked for it. Since [`SCHEMA_STRICTER`].
     ForDocument(Box<ForDocument>),
@@ -417,10 +416,33 @@ impl LogChange {
     }
 }
 
-impl Command {
-    /// The first schema that has it: before all controllers read that, it can't be written.
+impl SecretChange {
+    /// Whether the change has settings that releases before [`SCHEMA_KEPT_DATA`] refuse or don't know.
     #[must_use]
-    pub fn since(&self, state: &State) -> u32 {
+    pub fn has_settings(&self) -> bool {
+        match self {
+            Self::Create(request, _) => {
+                !request.add_replica_regions.is_empty()
+                    || request.force_overwrite_replica_secret()
+                    || !request.r#type().is_empty()
+            }
+            Self::Update(request, _) => !request.r#type().is_empty(),
+            Self::Put(request, _) => request.rotation_token.is_some(),
+            Self::Delete(_) | Self::Restore(_) | Self::Tag(_) | Self::Untag(_) | Self::Stage(_) => false,
+            Self::PutPolicy(_)
+            | Self::DeletePolicy(_)
+            | Self::Rotate(_)
+            | Self::CancelRotation(_)
+            | Self::Replicate(_)
+            | Self::RemoveReplicas(_) => true,
+        }
+    }
+}
+
+impl Command {
+    /// The first schema that has it: before all controllers read that, it can't be written. `of_call` says it for a service's operation.
+    #[must_use]
+    pub fn since(&self, of_call: &dyn Fn(&str) -> u32) -> u32 {
         match self {
             Self::Secret(change) if change.has_settings() => SCHEMA_KEPT_DATA,
             Self::Parameter(ParameterChange::Put(put))
@@ -434,7 +456,7 @@ impl Command {
             {
                 SCHEMA_KEPT_DATA
             }
-            Self::Call(call) => state.other_services().map_or(SCHEMA_CALLS, |services| services.since(&call.operation)),
+            Self::Call(call) => of_call(&call.operation),
             Self::CreateTaskSet(request) if !request.service_registries.is_empty() => SCHEMA_STRICTER,
             Self::CreateService(request)
                 if request.deployment_configuration.as_ref().is_some_and(has_idle_bake_time) =>
@@ -446,7 +468,7 @@ impl Command {
             Self::UpdateTaskProtection(request) if request.doubt().is_some() => SCHEMA_FAIR_STORES,
             Self::RegisterTaskDefinition(request) if request.doubt().is_some() => SCHEMA_FAIR_STORES,
             Self::ForDocument(call) => {
-                call.command.as_ref().map_or(0, |command| command.since(state)).max(SCHEMA_STRICTER)
+                call.command.as_ref().map_or(0, |command| command.since(of_call)).max(SCHEMA_STRICTER)
             }
             _ => SCHEMA_FIRST_RELEASE,
         }
@@ -533,5 +555,33 @@ impl Command {
             Self::SetClock(_) => "SetClock",
             Self::NewEpoch => "NewEpoch",
         }
+    }
+}
+
+/// A write that a document asked for. The document is in the envelope's region and account.
+#[derive(Debug, Clone, PartialEq)]
+pub struct ForDocument {
+    /// The document's kind.
+    pub kind: String,
+    /// The document's name.
+    pub name: String,
+    /// The [version](crate::row::DocumentRow::version) that asked.
+    pub version: u64,
+    /// The write, or the reason why the leader refused the request.
+    pub command: Result<Command, Refusal>,
+}
+
+/// Why a call for a document was refused.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Refusal {
+    /// AWS's name of the exception: `ServiceNotFoundException`.
+    pub exception: String,
+    /// The exception's message.
+    pub message: String,
+}
+
+impl From<AwsError> for Refusal {
+    fn from(error: AwsError) -> Self {
+        Self { exception: error.name.as_str().to_owned(), message: error.message }
     }
 }

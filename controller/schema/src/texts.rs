@@ -5,11 +5,11 @@ use std::sync::Arc;
 
 /// The texts of one entry, or of one import.
 #[derive(Debug, Default)]
-pub(crate) struct Texts(BTreeSet<Arc<str>>);
+pub struct Texts(BTreeSet<Arc<str>>);
 
 impl Texts {
     /// The text, as it is kept.
-    pub(crate) fn share(&mut self, text: &str) -> Arc<str> {
+    pub fn share(&mut self, text: &str) -> Arc<str> {
         if let Some(known) = self.0.get(text) {
             return Arc::clone(known);
         }

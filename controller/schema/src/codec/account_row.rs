@@ -104,7 +104,9 @@ fn cidr(text: Option<&str>) -> Result<Option<Cidr>, Bad> {
     text.map(|text| text.parse().map_err(|error: NotACidr| Bad(error.to_string()))).transpose()
 }
 
-pub(crate) fn names(names: &Names) -> wire::Names {
+/// The stored form of the names.
+#[must_use]
+pub fn names(names: &Names) -> wire::Names {
     let subnet = |(id, subnet): (&Arc<str>, &Subnet)| wire::Subnet {
         id: id.to_string(),
         availability_zone: subnet.availability_zone.to_string(),
@@ -138,7 +140,8 @@ pub(crate) fn names(names: &Names) -> wire::Names {
     }
 }
 
-pub(crate) fn from_names(names: wire::Names) -> Result<Names, Bad> {
+/// Reads the stored form of the names.
+pub fn from_names(names: wire::Names) -> Result<Names, Bad> {
     let subnet = |one: wire::Subnet| {
         let cidr = cidr(one.cidr.as_deref())?;
         Ok((one.id.into(), Subnet { availability_zone: one.availability_zone.into(), cidr }))

@@ -4,10 +4,10 @@ use drydock_proto::state as wire;
 
 use super::Bad;
 use super::row::{FromWire, WireRow};
-use crate::KindName;
-use crate::bodies::{Body, LostBody};
+use crate::body::{Body, LostBody};
 use crate::key::{DocumentKey, ScopeId};
 use crate::row::DocumentRow;
+use drydock_model::kind_name::KindName;
 
 impl WireRow for DocumentRow {
     type Wire = wire::DocumentRow;

@@ -7,6 +7,7 @@ mod cluster;
 mod cost;
 mod definition;
 mod document;
+mod ebs;
 mod hook;
 mod instance;
 mod log;
@@ -27,7 +28,7 @@ pub use cost::{CostKey, CostRow};
 pub use definition::{DefinitionRow, FamilyRow};
 pub use document::DocumentRow;
 pub use hook::{HookAction, HookFunction, HookRow, HookStage, HookStatus};
-pub use instance::{API_RUNTIME, InstanceInfo, InstanceRow};
+pub use instance::{API_RUNTIME, InstanceInfo, InstanceRow, LAUNCHED};
 pub use log::{LogGroupRow, LogStreamRow};
 pub use outside::{NAMES_MAX, Names, Subnet, SubnetRow};
 pub use parameter::{ParameterRow, PastParameterRow, Sealed};
@@ -37,16 +38,20 @@ pub use service::{
     MINIMUM_HEALTHY_PERCENT_DEFAULT, MonitorStatus, ROLLBACK_REQUESTED, ROLLED_BACK_BY_USER, RevisionRow, RollbackRow,
     RolloutState, SERVICE_EVENTS_MAX, ServiceEventRow, ServiceEventsRow, ServiceProgress, ServiceRow, is_pinned,
 };
-pub use system::{Counters, FAST_DIVISOR, SERVICE_LAUNCHES_PER_MINUTE, Settings, TokenResult, TokenRow};
+pub use system::{
+    CLUSTERS_MAX, Counters, FAST_DIVISOR, INSTANCES_A_CLUSTER_MAX, SERVICE_LAUNCHES_PER_MINUTE, Settings, TokenResult,
+    TokenRow,
+};
 pub use tags::Tags;
 pub use target::TargetRow;
 pub use task::{
     AttachmentRow, BindingRow, ContainerRow, Interface, InterfaceRow, TaskLaunch, TaskOwner, TaskRow, TaskTimes,
+    placement_group,
 };
 pub use task_set::TaskSetRow;
 
 /// A list of a row that is mostly empty: then it takes no room of its own.
-pub(crate) fn list<T>(items: impl IntoIterator<Item = T>) -> std::sync::Arc<[T]> {
+pub fn list<T>(items: impl IntoIterator<Item = T>) -> std::sync::Arc<[T]> {
     let mut items = items.into_iter().peekable();
     if items.peek().is_none() { std::sync::Arc::default() } else { items.collect() }
 }

@@ -17,7 +17,7 @@ use super::{Bad, log, parameter, plan, secret};
 use crate::command::{
     Call, Command, ContainerReport, InterruptTask, Placement, RegisterInstance, ReportTimes, RunTask, TaskReport,
 };
-use crate::timer::{ForDocument, Refusal};
+use crate::command::{ForDocument, Refusal};
 
 pub(super) fn to_wire(command: &Command) -> Wire {
     match command {

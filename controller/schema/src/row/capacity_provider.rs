@@ -65,4 +65,10 @@ impl CapacityProviderRow {
     pub fn group(&self) -> ecs::AutoScalingGroupProvider {
         self.document.auto_scaling_group_provider.clone().unwrap_or_default()
     }
+
+    /// The settings of a provider of Managed Instances.
+    #[must_use]
+    pub fn managed(&self) -> Option<&ecs::ManagedInstancesProvider> {
+        self.document.managed_instances_provider.as_ref()
+    }
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use drydock_proto::ecs;
 use prost::Message as _;
 
-use crate::table::digest_of;
+use crate::digest::digest_of;
 
 /// Digests of tags have a domain of their own, apart from the tables'.
 const DOMAIN: u8 = 255;

@@ -138,7 +138,7 @@ pub enum Halt {
         /// The checkpoint's entry.
         entry: u64,
     },
-    /// A service has panicked, and the state is half changed. [`crate::containment::Batch`] recovers from this.
+    /// A service has panicked, and the state is half changed. `drydock_state::containment::Batch` recovers from this.
     #[error("a panic has interrupted {subject} at index {index}")]
     Panic {
         /// Of the entry.
@@ -146,8 +146,8 @@ pub enum Halt {
         /// The work, in words.
         subject: String,
     },
-    /// The entry needs a body that is [damaged](crate::damage) on this replica, and the state is half changed.
-    /// [`crate::containment::Batch`] undoes that.
+    /// The entry needs a body that is damaged on this replica, and the state is half changed.
+    /// `drydock_state::containment::Batch` undoes that.
     #[error("entry {index} needs the document {key:?}, which is damaged")]
     Damaged {
         /// Of the entry.

@@ -25,7 +25,7 @@ use crate::row::{
 };
 
 /// A row and its encoding.
-pub(crate) trait WireRow: Sized {
+pub trait WireRow: Sized {
     /// Its message.
     type Wire: Message + Default;
 
@@ -61,7 +61,7 @@ pub(crate) trait WireRow: Sized {
 }
 
 /// A row that can be decoded by itself; a task's needs rows of other tables.
-pub(crate) trait FromWire: WireRow {
+pub trait FromWire: WireRow {
     /// Decodes it.
     fn from_wire(row: Self::Wire) -> Result<Self, Bad>;
 }

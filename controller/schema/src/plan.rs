@@ -55,7 +55,7 @@ pub enum Change {
 
 /// Starts a task of a service. Dropped unless the service is ACTIVE at this generation, the deployment or task set goes to
 /// that revision, and the revision's needs still fit on the instance. Without an instance it waits for one of its capacity
-/// provider; dropped where [`crate::capacity::WAITING_MAX`] tasks of the cluster do already.
+/// provider; dropped where `drydock_state::capacity::WAITING_MAX` tasks of the cluster do already.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CreateTask {
     /// Whose.

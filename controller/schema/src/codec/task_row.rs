@@ -21,7 +21,6 @@ use super::parts::{
 use super::target::{from_target, target};
 use crate::key::{ClusterId, DefinitionKey, ServiceKey, split};
 use crate::row::{ContainerRow, TaskLaunch, TaskOwner, TaskRow, TaskTimes, list};
-use crate::tables::State;
 use crate::texts::Texts;
 
 impl EncodedRow for TaskRow {
@@ -141,7 +140,7 @@ fn write_container(fields: &mut Fields<'_>, row: &ContainerRow) {
 
 /// What decoded tasks share, so that a state costs no more memory after an import than before the export.
 #[derive(Debug, Default)]
-pub(crate) struct Launches {
+pub struct Launches {
     launches: BTreeMap<Vec<u8>, Arc<TaskLaunch>>,
     texts: Texts,
     /// What the last task of a service had from its service and definition: mostly the next one has the same.
@@ -161,7 +160,7 @@ impl Launches {
 
     fn of_service(
         &mut self,
-        state: &State,
+        state: &impl EarlierRows,
         owner: TaskOwner,
         named: wire::DefinitionKey,
     ) -> Result<(DefinitionKey, Shared), Bad> {
@@ -169,7 +168,10 @@ impl Launches {
         let (.., definition, shared) = match last {
             Some(last) => self.last.insert(last),
             None => {
-                let (definition, shared) = (definition_of(state, named.clone())?, shared_of(state, owner)?);
+                let (definition, shared) = (
+                    definition_of(state, named.clone())?,
+                    need(state.shared_by(owner), "service, deployment, task set or revision of a task")?,
+                );
                 self.last.insert((owner, named, definition, shared))
             }
         };
@@ -177,7 +179,7 @@ impl Launches {
     }
 
     /// The row of a task; `state` holds the rows of all other tables already.
-    pub(crate) fn task(&mut self, state: &State, row: wire::TaskRow) -> Result<TaskRow, Bad> {
+    pub fn task(&mut self, state: &impl EarlierRows, row: wire::TaskRow) -> Result<TaskRow, Bad> {
         let key = from_task_key(&need(row.key, "key of a task")?);
         let named = need(row.definition, "definition of a task")?;
         let owner = row.service.map(|number| TaskOwner {
@@ -242,22 +244,20 @@ impl Launches {
     }
 }
 
-type Shared = (Arc<TaskLaunch>, Arc<str>, Option<Arc<str>>);
+/// What a service's tasks have in common: their launch, their group, and who has started them.
+pub type Shared = (Arc<TaskLaunch>, Arc<str>, Option<Arc<str>>);
 
-/// The key of a definition that there is.
-fn definition_of(state: &State, named: wire::DefinitionKey) -> Result<DefinitionKey, Bad> {
-    let known = state.definition(&from_definition_key(named));
-    known.map(|row| row.key.clone()).ok_or_else(|| Bad::missing("task definition of a task"))
+/// The rows that a snapshot has before its tasks.
+pub trait EarlierRows {
+    /// The stored copy of a definition's key.
+    fn definition_key(&self, key: &DefinitionKey) -> Option<DefinitionKey>;
+
+    /// `None` if the service, the deployment or task set, or the revision is missing.
+    fn shared_by(&self, owner: TaskOwner) -> Option<Shared>;
 }
 
-fn shared_of(state: &State, owner: TaskOwner) -> Result<Shared, Bad> {
-    let missing = || Bad::missing("service, deployment, task set or revision of a task");
-    let service = state.service(owner.service).ok_or_else(missing)?;
-    let deployment = state.deployment(owner.service.deployment(owner.deployment)).map(|row| &row.started_by);
-    let task_set = || state.task_set(owner.service.task_set(owner.deployment)).map(|row| &row.started_by);
-    let started_by = deployment.or_else(task_set).ok_or_else(missing)?;
-    let revision = state.revision(owner.service.revision(owner.revision)).ok_or_else(missing)?;
-    Ok((Arc::clone(&revision.launch), Arc::clone(&service.group), Some(Arc::clone(started_by))))
+fn definition_of(state: &impl EarlierRows, named: wire::DefinitionKey) -> Result<DefinitionKey, Bad> {
+    need(state.definition_key(&from_definition_key(named)), "task definition of a task")
 }
 
 pub(super) fn launch(launch: &TaskLaunch) -> wire::TaskLaunch {

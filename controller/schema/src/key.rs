@@ -5,12 +5,14 @@ use std::cmp::Ordering;
 use std::fmt;
 use std::sync::Arc;
 
-use crate::KindName;
+use drydock_model::managed_instances::DAEMON_PREFIX;
+
+use drydock_model::kind_name::KindName;
 
 /// Milliseconds since 1970-01-01T00:00:00Z, as the proposer's clock said (never a clock read here).
 pub type Millis = u64;
 
-/// Number of a region and account; see [`crate::State::scope`].
+/// Number of a region and account; see `drydock_state::State::scope`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ScopeId(pub u32);
 
@@ -30,13 +32,13 @@ pub struct TaskKey {
 /// An id's upper and lower half.
 #[allow(clippy::cast_possible_truncation, reason = "the halves are what is wanted")]
 #[inline]
-pub(crate) const fn split(id: u128) -> (u64, u64) {
+pub const fn split(id: u128) -> (u64, u64) {
     ((id >> 64) as u64, id as u64)
 }
 
 /// The id with these halves.
 #[inline]
-pub(crate) fn join(high: u64, low: u64) -> u128 {
+pub fn join(high: u64, low: u64) -> u128 {
     (u128::from(high) << 64) | u128::from(low)
 }
 
@@ -214,7 +216,7 @@ pub struct SubnetKey {
 pub struct DocumentKey {
     /// Region and account.
     pub scope: ScopeId,
-    /// [`crate::document::Document::KIND`].
+    /// `drydock_state::document::Document::KIND`.
     pub kind: KindName,
     /// Its name.
     pub name: Arc<str>,
@@ -355,6 +357,12 @@ impl DefinitionKey {
     #[must_use]
     pub fn family_key(&self) -> FamilyKey {
         FamilyKey { scope: self.scope, family: Arc::clone(&self.family) }
+    }
+
+    /// The family of the daemon task definition that this definition is a copy of.
+    #[must_use]
+    pub fn daemon_family(&self) -> Option<&str> {
+        self.family.strip_prefix(DAEMON_PREFIX)
     }
 }
 

@@ -132,7 +132,7 @@ impl Names {
     }
 
     /// Whether a role is named that isn't there.
-    pub(crate) fn lacks_role(&self, role: Option<&str>) -> bool {
+    pub fn lacks_role(&self, role: Option<&str>) -> bool {
         self.strict && role.is_some_and(|role| !role.is_empty() && !self.has_role(role))
     }
 

@@ -12,11 +12,11 @@ use crate::key::{
     ClusterId, DefinitionKey, DeploymentKey, InstanceKey, Key, RevisionKey, ScopeId, SecretKey, ServiceKey, TaskKey,
     TaskSetKey, TokenKey, TokenKind, join, split,
 };
-use crate::quotas::{CLUSTERS_MAX, INSTANCES_A_CLUSTER_MAX};
 use crate::row::{
     AttachmentRow, BindingRow, HookFunction, HookRow, InterfaceRow, RollbackRow, SERVICE_LAUNCHES_PER_MINUTE,
     ServiceProgress, Settings,
 };
+use crate::row::{CLUSTERS_MAX, INSTANCES_A_CLUSTER_MAX};
 
 pub(super) const fn id(id: u128) -> wire::Id {
     let (high, low) = split(id);
@@ -356,7 +356,9 @@ pub(super) const fn from_progress(row: &wire::ServiceProgress) -> ServiceProgres
 
 macro_rules! settings {
     ($($field:ident),+ $(,)?) => {
-        pub(crate) const fn settings(row: &Settings) -> wire::Settings {
+        /// The stored form of the settings.
+        #[must_use]
+        pub const fn settings(row: &Settings) -> wire::Settings {
             let launches = row.service_launches_per_minute;
             wire::Settings {
                 service_launches_per_minute: if launches == SERVICE_LAUNCHES_PER_MINUTE { None } else { Some(launches) },
@@ -378,7 +380,8 @@ macro_rules! settings {
             }
         }
 
-        pub(crate) const fn from_settings(row: &wire::Settings) -> Settings {
+        /// Reads the stored form of the settings.
+        pub const fn from_settings(row: &wire::Settings) -> Settings {
             Settings {
                 service_launches_per_minute: match row.service_launches_per_minute {
                     Some(launches) => launches,

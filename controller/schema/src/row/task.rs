@@ -4,12 +4,12 @@ use std::borrow::Cow;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 
+use drydock_model::managed_instances::DAEMON_PREFIX;
 use drydock_model::resources::Needs;
 use drydock_model::status::{ContainerStatus, DesiredStatus, HealthStatus, StopCause, StopCode, TaskStatus};
 use drydock_proto::ecs;
 
 use super::TargetRow;
-use crate::capacity::placement_group;
 use crate::key::{ClusterId, DefinitionKey, DeploymentKey, InstanceKey, Millis, RevisionKey, ServiceKey, TaskKey};
 
 /// A task.
@@ -410,4 +410,48 @@ impl TaskRow {
     pub fn is_pending(&self) -> bool {
         self.last_status < TaskStatus::Running && self.desired_status == DesiredStatus::Running
     }
+
+    /// Whether it counts where placement asks which tasks are where: it should run, and hasn't begun to end. As in ECS,
+    /// a task that is told to stop doesn't count any more, even while it runs.
+    #[must_use]
+    pub fn counts_for_placement(&self) -> bool {
+        self.desired_status == DesiredStatus::Running && self.last_status <= TaskStatus::Running
+    }
+
+    /// The name of the daemon that the task belongs to.
+    #[must_use]
+    pub fn daemon(&self) -> Option<&str> {
+        // RunTask can give any group to a task, so the group alone proves nothing.
+        self.definition.daemon_family().and(self.group.strip_prefix(DAEMON_PREFIX))
+    }
+}
+
+impl ContainerRow {
+    /// A container of which nothing was said yet.
+    #[must_use]
+    pub fn pending() -> Self {
+        Self {
+            last_status: ContainerStatus::Pending,
+            exit_code: None,
+            reason: None,
+            runtime_id: None,
+            image_digest: None,
+            health: HealthStatus::Unknown,
+            network_bindings: Box::default(),
+            network_interfaces: Box::default(),
+            restart_count: 0,
+        }
+    }
+}
+
+/// The group by which placement counts a task: its own, and on Fargate that with its capacity provider, or with none. FARGATE and
+/// FARGATE_SPOT are spread each by itself (rule 2.4), and tasks of container instances know nothing of either.
+#[must_use]
+pub fn placement_group(group: &Arc<str>, fargate: Option<&str>, guest_of: Option<ClusterId>) -> Arc<str> {
+    let group = match fargate {
+        Some(name) => format!("{group} {name}").into(),
+        None => Arc::clone(group),
+    };
+    // A space is in no name of a group.
+    guest_of.map_or(group.clone(), |cluster| format!("{group} of {}", cluster.0).into())
 }

@@ -40,3 +40,11 @@ pub struct FamilyRow {
     /// The revision that was registered last; the next one is one more.
     pub last_revision: u32,
 }
+
+impl DefinitionRow {
+    /// The ids of the file systems of its EFS volumes.
+    pub fn file_system_ids(&self) -> impl Iterator<Item = &str> {
+        let volumes = self.document.volumes.iter();
+        volumes.filter_map(|volume| Some(volume.efs_volume_configuration.as_ref()?.file_system_id()))
+    }
+}

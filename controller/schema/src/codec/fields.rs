@@ -5,7 +5,7 @@ use prost::Message;
 use prost::encoding::{WireType, encoded_len_varint};
 
 /// Appends the fields of a message to a buffer.
-pub(crate) struct Fields<'a>(pub(crate) &'a mut Vec<u8>);
+pub struct Fields<'a>(pub &'a mut Vec<u8>);
 
 impl Fields<'_> {
     /// An unsigned integer or a boolean, which is omitted if it is zero.
@@ -68,7 +68,7 @@ impl Fields<'_> {
 
     /// Puts the length in front of the bytes that `write` appends. Moving them for a long length is cheaper than measuring them first.
     #[inline]
-    pub(crate) fn length_delimited(&mut self, write: impl FnOnce(&mut Self)) {
+    pub fn length_delimited(&mut self, write: impl FnOnce(&mut Self)) {
         let mut position = self.0.len();
         self.0.push(0);
         write(self);

@@ -21,12 +21,12 @@ use drydock_model::arn::Scope;
 use drydock_proto::state as wire;
 use prost::Message as _;
 
-pub(crate) use account_row::{from_names, names};
-pub(crate) use encoded::EncodedRow;
-pub(crate) use fields::Fields;
-pub(crate) use parts::{from_settings, settings};
-pub(crate) use row::FromWire;
-pub(crate) use task_row::Launches;
+pub use account_row::{from_names, names};
+pub use encoded::EncodedRow;
+pub use fields::Fields;
+pub use parts::{from_settings, settings};
+pub use row::{FromWire, WireRow};
+pub use task_row::{EarlierRows, Launches, Shared};
 
 use crate::command::{ENVELOPE_BYTES_MAX, Envelope, SCHEMA};
 use crate::key::{join, split};
@@ -35,14 +35,17 @@ use crate::outcome::Halt;
 /// What a row or an entry holds can't be.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
-pub(crate) struct Bad(pub(crate) String);
+pub struct Bad(pub String);
 
 impl Bad {
-    pub(crate) fn missing(what: &str) -> Self {
+    /// A part is absent.
+    #[must_use]
+    pub fn missing(what: &str) -> Self {
         Self(format!("{what} is missing"))
     }
 
-    pub(crate) fn unknown(what: &str, code: impl std::fmt::Display) -> Self {
+    /// A code stands for no value.
+    pub fn unknown(what: &str, code: impl std::fmt::Display) -> Self {
         Self(format!("{what} has no value {code}"))
     }
 }
@@ -63,7 +66,7 @@ pub fn encode(envelope: &Envelope) -> Result<Vec<u8>, TooLarge> {
     encode_invoked(envelope, 0)
 }
 
-/// The same with the number of a client's call, which comes back as [`crate::Applied::invocation`].
+/// The same with the number of a client's call, which comes back as [`crate::outcome::Applied::invocation`].
 ///
 /// # Errors
 /// As [`encode`].
@@ -98,7 +101,7 @@ pub fn decode(index: u64, bytes: &[u8]) -> Result<Envelope, Halt> {
 }
 
 /// The same with the number of the client's call.
-pub(crate) fn decode_invoked(index: u64, bytes: &[u8]) -> Result<(Envelope, u64), Halt> {
+pub fn decode_invoked(index: u64, bytes: &[u8]) -> Result<(Envelope, u64), Halt> {
     let undecodable = |reason: String| Halt::Undecodable { index, reason };
     let message = wire::Envelope::decode(bytes).map_err(|error| undecodable(error.to_string()))?;
     if message.schema == 0 || message.schema > SCHEMA {

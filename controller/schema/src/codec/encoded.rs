@@ -5,7 +5,7 @@ use prost::Message as _;
 use super::row::WireRow;
 
 /// A row that can be written. Most rows implement this through [`WireRow`], which explains the fixed and the live parts.
-pub(crate) trait EncodedRow {
+pub trait EncodedRow {
     /// See [`WireRow::TABLE`].
     const TABLE: u8;
 

@@ -1,11 +1,11 @@
-//! Things of services that only their own operations look at: see [`crate::document`].
+//! Things of services that only their own operations look at: see `drydock_state::document`.
 
 use std::borrow::Cow;
 
-use crate::bodies::Body;
-use crate::damage::Damaged;
+use crate::body::Body;
+use crate::body::Damaged;
+use crate::digest::Row as _;
 use crate::key::DocumentKey;
-use crate::table::Row as _;
 
 /// A document.
 #[derive(Debug, Clone)]
@@ -32,7 +32,7 @@ impl DocumentRow {
     /// A digest of the message, which changes whenever the document does.
     #[must_use]
     pub fn version(&self) -> u64 {
-        crate::table::digest_of(0, &self.bytes())
+        crate::digest::digest_of(0, &self.bytes())
     }
 
     /// The digest of the key and the message, by which replicas recognize the row. No body is read from the disk.
@@ -48,11 +48,20 @@ impl DocumentRow {
     }
 
     /// The message, which is empty if it is lost. If it is damaged, this unwinds with [`Damaged`].
-    pub(crate) fn bytes(&self) -> Cow<'_, [u8]> {
+    pub fn bytes(&self) -> Cow<'_, [u8]> {
         match self.body.read() {
             Some(bytes) => bytes,
             None if self.is_lost() => Cow::Borrowed(&[]),
             None => Damaged(self.key.clone()).unwind(),
         }
+    }
+}
+
+impl DocumentRow {
+    /// This row with a body from elsewhere, if that is the same body.
+    #[must_use]
+    pub fn with_copy(&self, body: &[u8]) -> Option<Self> {
+        let copy = Self { key: self.key.clone(), body: Body::InMemory(body.into()) };
+        (copy.row_digest() == self.row_digest()).then_some(copy)
     }
 }
