@@ -7,7 +7,7 @@ use drydock_client::locate::Subject;
 use drydock_client::options::{Options, named};
 use drydock_client::output::help;
 use drydock_commands::{
-    account, account_setting, attribute, audit, automation, capacity_provider, check, cluster, container_instance,
+    account, account_setting, attribute, audit, automation, capacity_provider, cluster, container_instance,
     controller, daemon, database, discover, edge, events, exec, gateway, listener, load_balancer, logs, mail, names,
     parameter, ps, run, secret, service, service_deployment, stack, target_group, task, task_definition, task_set,
     token, trust, user, volume,
@@ -110,7 +110,7 @@ pub enum Command {
     ///
     /// Exit codes: 0 nothing is known to fail; 2 invalid command line or template; 4 something fails here or would fail on AWS, or no
     /// service of a PATH could be judged.
-    Check(Box<check::Arguments>),
+    Check(Box<drydock_check_command::Arguments>),
     /// Describes an AWS account for `check`.
     #[command(subcommand)]
     Account(account::Verb),

@@ -2,7 +2,6 @@
 //! [`processes`] and `drydock ci`.
 
 pub mod arguments;
-mod check_files;
 pub mod ci;
 pub mod hello;
 mod huge_pages;
@@ -79,7 +78,7 @@ pub fn run(cli: Cli) -> Result<(), Failure> {
         Command::ProviderProxy { settings, command } => {
             runtime::on_one_thread(drydock_provider::run(&settings, &command))
         }
-        Command::RelayGit { socket, arguments } => drydock_dev::stack::relay_git(&socket, arguments),
+        Command::RelayGit { socket, arguments } => drydock_stacks::relay_git(&socket, arguments),
         Command::NetworkHelper { folder } => processes::network_helper(&folder),
         Command::FunctionRunner { command } => runtime::on_one_thread(async {
             let ended = drydock_node_agent::functions::runner::run(command, runtime::stop_signal()).await;
@@ -107,14 +106,7 @@ pub fn run(cli: Cli) -> Result<(), Failure> {
         Command::Account(verb) => {
             runtime::on_one_thread(drydock_commands::account::run(verb, &options, screen(&options)))
         }
-        Command::Check(arguments) if !arguments.paths().is_empty() => {
-            runtime::on_one_thread(check_files::run(&arguments, &options, screen(&options)))
-        }
-        Command::Check(arguments) if arguments.is_offline() => {
-            // The client only carries the region, and never connects.
-            let client = Client::new(options::ENDPOINT_DEFAULT, false)?.in_region(options.region.as_deref())?;
-            drydock_commands::check::run_offline(&context(&options, client), &arguments)
-        }
+        Command::Check(arguments) if arguments.is_offline() => drydock_check_command::run_offline(&arguments, &options, screen(&options)),
         client_command => runtime::on_one_thread(ask(&options, client_command)),
     }
 }
@@ -148,7 +140,7 @@ async fn carry_out(context: Context, command: Command) -> Result<(), Failure> {
     match command {
         Command::Status => drydock_commands::status::run(&context).await,
         Command::Simulate(arguments) => drydock_rehearsal::run_from_cluster(&arguments, &context).await,
-        Command::Check(arguments) => drydock_commands::check::run(&context, *arguments).await,
+        Command::Check(arguments) => drydock_check_command::run(&context, *arguments).await,
         Command::Cluster(verb) => drydock_commands::cluster::run(&context, verb).await,
         Command::CapacityProvider(verb) => drydock_commands::capacity_provider::run(&context, verb).await,
         Command::TaskDefinition(verb) => drydock_commands::task_definition::run(&context, verb).await,

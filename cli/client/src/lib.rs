@@ -8,6 +8,7 @@ pub mod context;
 pub mod control;
 pub mod event_stream;
 pub mod failure;
+pub mod findings;
 pub mod flags;
 pub mod ids;
 pub mod load;

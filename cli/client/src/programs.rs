@@ -2,7 +2,9 @@
 
 use std::ffi::OsString;
 
-pub use drydock_programs::{PASSED_VARIABLES, Purpose, async_command, command, engine_variables};
+pub use drydock_programs::{
+    PASSED_VARIABLES, Purpose, async_command, command, docker_settings_folder, engine_variables,
+};
 
 use crate::sandbox;
 

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::io::{Read as _, Write as _};
 use std::path::{Path, PathBuf};
 
+use drydock_stacks::templates::source::wrong;
 use clap::Subcommand;
 use drydock_account::{
     Catalog, Certificate, FORMAT, Identities, LoadBalancer, Network, SavedAccount, Vpc, Zone, ZoneVpc,
@@ -22,7 +23,6 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use tokio::sync::Semaphore;
 
-use crate::stack::source::wrong;
 
 /// A larger file is refused.
 const FILE_BYTES_MAX: u64 = 256 << 20;

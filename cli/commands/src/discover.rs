@@ -13,7 +13,6 @@ use drydock_resolver::{Client, Directory, Ending, Name, Record, RecordType};
 use serde_json::{Value, json};
 use tonic::{Response, Status};
 
-use super::check;
 
 /// The types that are looked up unless one is named.
 const USUAL_TYPES: [RecordType; 3] = [RecordType::A, RecordType::AAAA, RecordType::SRV];
@@ -87,7 +86,7 @@ pub async fn run(context: &Context, arguments: Arguments) -> Result<(), Failure>
 
 /// Drydock resolves private names in any VPC, but AWS does so only if both of the VPC's DNS attributes are on.
 async fn warn_of_dns_attributes(context: &Context, client: &Client, name: &str) -> Result<(), Failure> {
-    let response = check::ask(&context.client, CheckRequest::default()).await?;
+    let response = drydock_client::findings::ask(&context.client, CheckRequest::default()).await?;
     let dotted_name = format!(".{}", name.trim_end_matches('.').to_ascii_lowercase());
     for finding in response.findings.iter().filter(|finding| finding.name == "vpc-dns" && !finding.dismissed) {
         // The evidence names the VPC's private zones.

@@ -12,7 +12,7 @@ use drydock_proto::control::{Finding, Location, StatusResponse};
 use drydock_proto::ecs::{Cluster, ContainerInstance};
 
 use super::status::{ClusterOverview, INSTANCES_SHOWN_MAX, clusters, notes, overview, stamped, unless_deleted};
-use super::{check, container_instance, controller, ps, status_problems};
+use super::{container_instance, controller, ps, status_problems};
 
 /// Characters that the leader's name keeps at least.
 const NAME_MIN: usize = 8;
@@ -45,7 +45,7 @@ pub async fn show(
         lines.extend((!lines.is_empty()).then(String::new));
         lines.push(format!("findings: {} (drydock check)", counts(&shown)));
         lines.push(String::new());
-        print(&check::painted(&lines, &context.screen))?;
+        print(&drydock_client::findings::painted(&lines, &context.screen))?;
     }
     for (place, cluster) in all {
         let context = context.at(&place, &control_plane.region)?;

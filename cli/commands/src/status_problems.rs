@@ -9,7 +9,6 @@ use drydock_proto::control::{CheckRequest, Finding, SurveyRequest, SurveyRespons
 use drydock_proto::ecs::{ListServicesRequest, Service};
 use serde::Serialize;
 
-use super::check;
 
 /// Services of a cluster that are listed.
 const SERVICES_SHOWN_MAX: usize = 50;
@@ -30,7 +29,7 @@ pub struct Problem {
 /// The findings of the context's region, or of all regions.
 pub(super) async fn findings(context: &Context) -> Result<Vec<Finding>, Failure> {
     let request = CheckRequest { allow_stale: context.client.is_stale(), ..CheckRequest::default() };
-    let mut response = check::ask(&context.client, request).await?;
+    let mut response = drydock_client::findings::ask(&context.client, request).await?;
     if let Some(region) = context.client.region() {
         response.findings.retain(|finding| resources(finding).any(|resource| resource.region == region));
     }

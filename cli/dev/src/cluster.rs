@@ -229,7 +229,7 @@ async fn loopback_network(client: &Client) -> Result<Option<u8>, Failure> {
 
 /// `None` if the cluster simulates its containers.
 pub(super) async fn engine(context: &Context) -> Result<Option<Docker>, Failure> {
-    if super::stack::simulates_containers(context).await? {
+    if drydock_stacks::simulates_containers(context).await? {
         context.screen.note("note: this cluster simulates its containers, so no image is built and no port is opened");
         return Ok(None);
     }

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant, SystemTime};
 
+use drydock_stacks::{Site, inventions};
 use drydock_client::client::Kind;
 use drydock_client::failure::Failure;
 use drydock_client::output::{print, secrets};
@@ -16,7 +17,6 @@ use super::ports::{self, OpenPort};
 use super::record::Record;
 use super::services::{LOOK_PAUSE, Service};
 use super::session::Session;
-use super::stack::{self, Site};
 use super::{machine_wide, outside, start_failures};
 
 /// With `--once`, services that aren't steady after this time are a failure.
@@ -39,7 +39,7 @@ fn site(session: &Session) -> Site {
 
 pub(super) async fn preview(session: &Session) -> Result<(), Failure> {
     let _lock = session.record.lock_state()?;
-    let outcome = Box::pin(stack::plan(&session.plan().parts, &site(session))).await;
+    let outcome = Box::pin(drydock_stacks::plan(&session.plan().parts, &site(session))).await;
     if !session.record.was_stored {
         session.record.remove_state()?;
     }
@@ -51,7 +51,7 @@ pub(super) async fn destroy(session: &Session) -> Result<(), Failure> {
     if session.record.was_stored {
         let _lock = session.record.lock_state()?;
         session.services.stop_standalone_tasks(&session.record.get().await).await?;
-        Box::pin(stack::destroy(&plan.parts, &site(session))).await?;
+        Box::pin(drydock_stacks::destroy(&plan.parts, &site(session))).await?;
         session.record.delete().await?;
     }
     if let Some(docker) = &session.docker {
@@ -148,10 +148,10 @@ impl<'a> Deployer<'a> {
         let site = site(session);
         if session.record.get().await.families.is_empty() {
             // If this first deployment is killed, a check must not pass the little that exists.
-            stack::inventions::note_failure(&site);
+            inventions::note_failure(&site);
             session.record.store_facts(site.facts.take()).await?;
         }
-        let outcome = Box::pin(stack::deploy(&session.plan().parts, &site)).await;
+        let outcome = Box::pin(drydock_stacks::deploy(&session.plan().parts, &site)).await;
         // A deployment that has failed may have started containers too.
         outside::review(session).await;
         let stored = self.store_facts(&site).await;
@@ -197,12 +197,12 @@ impl<'a> Deployer<'a> {
 
     /// Lists what was invented, and gives it to the cluster's checks. Fails if a service is only a placeholder.
     async fn store_facts(&mut self, site: &Site) -> Result<(), Failure> {
-        let (facts, lines) = stack::inventions::conclude(site).await?;
+        let (facts, lines) = inventions::conclude(site).await?;
         if lines != self.inventions {
             lines.iter().for_each(|line| self.session.say(line));
             self.inventions = lines;
         }
-        let absence = stack::inventions::absence(&facts);
+        let absence = inventions::absence(&facts);
         self.session.record.store_facts(facts).await?;
         absence.map_or(Ok(()), |text| Err(Failure::Wait(text)))
     }

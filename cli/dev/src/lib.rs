@@ -5,7 +5,6 @@
 
 mod activity;
 mod changes;
-pub mod check;
 mod cluster;
 mod deployment;
 mod health_lines;
@@ -20,7 +19,6 @@ mod replacement;
 mod rollback;
 mod services;
 mod session;
-pub mod stack;
 mod start_failures;
 mod sync;
 pub mod unfinished;

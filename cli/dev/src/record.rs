@@ -15,7 +15,7 @@ use drydock_proto::control::{
 };
 use tokio::sync::Mutex;
 
-use super::stack::BUILD_LOCK;
+use drydock_stacks::BUILD_LOCK;
 
 pub(super) struct Record {
     client: Client,

@@ -31,7 +31,7 @@ use super::services::Services;
 use super::updates::{Backlog, Builder};
 use super::versions::{self, Versions};
 use super::watcher::Watcher;
-use super::{stack, sync};
+use super::sync;
 
 /// The time between two looks for new findings.
 const LOOK_PAUSE: Duration = Duration::from_secs(2);
@@ -90,7 +90,7 @@ impl Session {
 
     /// The variables with which Docker's command obeys the plan.
     pub(super) fn docker_variables(&self) -> Result<Vec<(&'static str, OsString)>, Failure> {
-        outside::docker_variables(&self.plan().outside, &self.record.state_folder)
+        drydock_stacks::docker_settings::variables(&self.plan().outside, &self.record.state_folder)
     }
 
     pub(super) fn say(&self, text: &str) {
@@ -212,7 +212,7 @@ impl Session {
             }
             let plan = self.plan();
             if batch.is_incomplete
-                || batch.paths.iter().any(|path| plan.parts.iter().any(|part| stack::is_input(&part.stack, path)))
+                || batch.paths.iter().any(|path| plan.parts.iter().any(|part| drydock_stacks::is_input(&part.stack, path)))
             {
                 self.deployment_request.notify_one();
             }

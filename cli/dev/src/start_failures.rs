@@ -6,7 +6,6 @@ use std::time::{Duration, Instant, SystemTime};
 
 use drydock_client::client::Kind;
 use drydock_client::failure::Failure;
-use drydock_commands::check;
 use drydock_explain::findings::{printable, resources};
 use drydock_proto::control::{CheckRequest, Consequence, ExplainServiceRequest, Finding, StatusRequest, Verdict};
 use drydock_proto::ecs::Task;
@@ -41,7 +40,7 @@ pub(super) async fn provoke(
     if !client.ask(Kind::Read, StatusRequest {}).await?.like_aws {
         return Ok(());
     }
-    let findings = check::ask(client, CheckRequest::default()).await?.findings;
+    let findings = drydock_client::findings::ask(client, CheckRequest::default()).await?.findings;
     let (stop, mut replaced) = (SystemTime::now(), Vec::new());
     for service in services.iter().filter(|service| findings.iter().any(|finding| dooms(finding, service.arn()))) {
         let is_new = |task: &Task| is_since(task.created_at, deployment_start);

@@ -70,7 +70,7 @@ impl Watcher {
                 Stack::Terraform(module) => roots.extend(module.var_files.iter().chain([&module.folder]).cloned()),
                 Stack::CloudFormation(stack) => roots.extend([stack.template.clone()]),
                 Stack::Cdk(app) => roots.extend([app.folder.clone()]),
-                Stack::Converted(_) => {}
+                Stack::Assembly(_) | Stack::Converted(_) => {}
             }
         }
         for image in &plan.images {

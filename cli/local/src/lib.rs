@@ -3,6 +3,7 @@
 pub mod aws_flags;
 pub mod doctor;
 pub mod projects;
+pub mod temporary;
 pub mod trace_flags;
 pub mod up;
 

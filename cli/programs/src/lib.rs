@@ -5,6 +5,7 @@ mod allowed;
 
 use std::collections::BTreeSet;
 use std::ffi::{OsStr, OsString};
+use std::path::PathBuf;
 use std::process::Command;
 
 /// The user's own list of further variables, with commas between the names. Only a variable can hold it, because a project's files
@@ -112,6 +113,13 @@ pub fn is_allowed(name: &str, purpose: Purpose) -> bool {
 #[must_use]
 pub fn engine_variables() -> Vec<(OsString, OsString)> {
     variables_where(|name| name == "CDK_DOCKER" || has(allowed::DOCKER, name))
+}
+
+/// The folder of the `docker` command's settings.
+#[must_use]
+pub fn docker_settings_folder() -> Option<PathBuf> {
+    let folder = |name| std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
+    folder("DOCKER_CONFIG").or_else(|| Some(folder("HOME")?.join(".docker")))
 }
 
 #[cfg(test)]

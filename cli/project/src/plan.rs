@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use drydock_proto::control::{LocalRule, OutsidePolicy};
 
 /// A project.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, Default)]
 pub struct Plan {
     /// Up to 40 small letters, digits and hyphens. It begins with a letter, and doesn't end with a hyphen.
     pub name: String,
@@ -93,6 +93,8 @@ pub enum Stack {
     CloudFormation(CloudFormation),
     /// A CDK app.
     Cdk(Cdk),
+    /// A folder that `cdk synth` has written.
+    Assembly(Cdk),
     /// A template that was converted from Compose files, or from the files of task definitions and services.
     Converted(Converted),
 }
@@ -124,7 +126,7 @@ pub struct CloudFormation {
 /// A CDK app.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Cdk {
-    /// The folder of `cdk.json`.
+    /// The folder of `cdk.json`, or of an assembly.
     pub folder: PathBuf,
     /// The arguments of `--context`.
     pub context: BTreeMap<String, String>,

@@ -2,7 +2,6 @@
 //! image, and a verdict with its reason; then nothing is left.
 
 mod adapt;
-pub mod cluster;
 pub mod deploy;
 pub mod expected;
 mod github;
@@ -17,14 +16,14 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use clap::Args;
-use cluster::Cluster;
+use drydock_local::temporary::Cluster;
 use drydock_client::client::Kind;
 use drydock_client::context::Context;
 use drydock_client::failure::{EXIT_INTERRUPTED, Failure};
 use drydock_client::flags;
 use drydock_client::output::Screen;
 use drydock_client::runtime::stop_signal;
-use drydock_commands::check::Gate;
+use drydock_commands::findings::Gate;
 use drydock_explain::findings::{self, Detail};
 use drydock_local::up::Runtime;
 use drydock_local::up::console::Console;

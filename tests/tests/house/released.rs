@@ -74,7 +74,9 @@ fn only_apply_compares_with_a_released_schema() -> Result<()> {
     let released = ["FIRST_RELEASE", "ACCOUNTS", "CALLS", "STRICTER", "KEPT_DATA", "FAIR_STORES"];
     let mut found = Vec::new();
     for file in workspace::files(&[".rs"])?.iter().filter(|file| file.path.contains("/src/")) {
-        let has_apply = ["controller/schema/", "controller/state/", "controller/services/"].iter().any(|start| file.path.starts_with(start));
+        let has_apply = ["controller/schema/", "controller/state/", "controller/services/"]
+            .iter()
+            .any(|start| file.path.starts_with(start));
         let is_outside = |line: &str| !has_apply || line.contains("query.state.") || line.contains("leader.state.");
         let compares = |line: &str| released.iter().any(|name| line.contains(&format!("SCHEMA_{name}")));
         let lines = file.text.lines().filter(|line| is_outside(line) && compares(line));

@@ -3,15 +3,15 @@
 use std::convert::Infallible;
 use std::time::Duration;
 
+use drydock_client::findings::painted;
+use drydock_stacks::templates::source::Wanted;
 use drydock_client::context::Context;
 use drydock_client::failure::Failure;
 use drydock_client::output::{print, secrets};
 use drydock_explain::findings::{Detail, counts, lines};
 use drydock_proto::control::{CheckRequest, Finding, Verdict};
 
-use super::source::Wanted;
-use crate::check;
-use crate::check::{Gate, painted};
+use crate::findings::Gate;
 
 /// The time between two looks at a stack that is being deployed.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
@@ -26,7 +26,7 @@ async fn ask(stack: &Wanted, gate: &Gate, allow_stale: bool) -> Result<Vec<Findi
     let Some(described) = super::find(&stack.context, &stack.name).await? else { return Ok(Vec::new()) };
     let id = described["StackId"].as_str().unwrap_or(&stack.name).to_owned();
     let request = CheckRequest { stack: id, allow_stale, dismissals: gate.dismiss.clone(), ..CheckRequest::default() };
-    let mut findings = check::ask(client, request).await?.findings;
+    let mut findings = drydock_client::findings::ask(client, request).await?.findings;
     // The command's own error says that.
     findings.retain(|finding| finding.name != "stack-failed");
     for resource in findings.iter_mut().flat_map(|finding| finding.resource.iter_mut().chain(&mut finding.affected)) {

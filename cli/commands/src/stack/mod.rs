@@ -1,16 +1,8 @@
 //! `drydock stack`: deploys CloudFormation templates and the CDK's cloud assemblies.
 
-pub mod assembly;
-pub mod assets;
-pub mod changes;
 mod findings;
-pub mod layout;
-pub mod packaging;
-pub mod progress;
-mod rehearsed_settings;
-pub mod source;
-mod update;
-pub mod uploaded;
+mod rehearsal;
+mod source;
 
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
@@ -24,17 +16,14 @@ use drydock_client::output::reminder::Reminder;
 use drydock_client::{flags, tables};
 use drydock_kit::resources::{items, text};
 use drydock_model::reasons::missing_stack;
-use progress::{EventLines, Observer};
+use drydock_stacks::templates::progress::{self, EventLines};
+use drydock_stacks::templates::source::{Wanted, validate};
+use drydock_stacks::templates::{SERVICE, begin, call, changes, delete, diff, execute, find};
 use serde_json::{Value, json};
-use source::{Source, Wanted};
+use source::Source;
 
-use super::check::Gate;
+use crate::findings::Gate;
 
-/// The package of CloudFormation's operations.
-pub const SERVICE: &str = drydock_cloudformation::PACKAGE;
-/// The operations that compile a template, and the time after which they fail.
-const COMPILING: [&str; 2] = ["CreateChangeSet", "GetTemplateSummary"];
-const COMPILING_MAX: Duration = Duration::from_secs(60);
 
 /// The verbs of the command.
 #[derive(Debug, Subcommand)]
@@ -98,7 +87,7 @@ pub enum Verb {
 pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
     match verb {
         Verb::Validate { templates, skip_unsupported } => {
-            templates.iter().try_for_each(|path| source::validate(context, path, skip_unsupported))
+            templates.iter().try_for_each(|path| validate(context, path, skip_unsupported))
         }
         Verb::Diff(source) => diff(&source.read(context).await?).await,
         Verb::Deploy { source, rehearse, no_rollback, timeout, gate } => {
@@ -142,74 +131,11 @@ fn timed_out(stack: &str) -> Failure {
     ))
 }
 
-/// Calls an operation of CloudFormation.
-pub async fn call(context: &Context, kind: Kind, operation: &str, request: &Value) -> Result<Value, Failure> {
-    let patient =
-        COMPILING.contains(&operation).then(|| context.client.patient(COMPILING_MAX).for_slow_answer(COMPILING_MAX));
-    tables::call(patient.as_ref().unwrap_or(&context.client), kind, SERVICE, operation, request).await
-}
 
-/// The description of a stack, if it exists.
-pub async fn find(context: &Context, name: &str) -> Result<Option<Value>, Failure> {
-    match call(context, Kind::Read, "DescribeStacks", &json!({ "StackName": name })).await {
-        Err(Failure::Ecs { message, .. }) if message == missing_stack(name) => Ok(None),
-        found => Ok(Some(found?["Stacks"][0].take())),
-    }
-}
 
-/// Deletes a described stack, and follows the deletion.
-pub async fn delete(context: &Context, stack: &Value, observer: &mut dyn Observer) -> Result<(), Failure> {
-    let request = json!({ "StackName": stack["StackId"], "ClientRequestToken": client_token()? });
-    progress::follow(context, "DeleteStack", &request, &["DELETE_COMPLETE"], observer).await.map(drop)
-}
 
-/// Prints what the deployment of each stack would change.
-pub async fn diff(stacks: &[Wanted]) -> Result<(), Failure> {
-    for wanted in stacks {
-        let proposed = changes::propose(wanted).await?;
-        let shown = changes::show(wanted, &proposed);
-        changes::withdraw(wanted, &proposed).await?;
-        shown?;
-        changes::note_counts(&wanted.context, &proposed).await?;
-        update::warn(wanted, &proposed).await;
-    }
-    Ok(())
-}
 
-/// Publishes the assets, and returns the change set to execute, unless the stack is up to date.
-pub async fn begin(wanted: &Wanted, observer: &mut dyn Observer) -> Result<Option<Value>, Failure> {
-    let context = &wanted.context;
-    if let Some(failed) = find(context, &wanted.name).await?.filter(|stack| stack["StackStatus"] == "ROLLBACK_COMPLETE")
-    {
-        context
-            .screen
-            .note(&format!("The creation of {} has failed before, so that stack is deleted first.", wanted.name));
-        delete(context, &failed, observer).await?;
-    }
-    assembly::publish(wanted).await?;
-    let proposed = changes::propose(wanted).await?;
-    if proposed["Status"] == "FAILED" {
-        context.screen.note(&format!("The stack {} is up to date.", wanted.name));
-        changes::withdraw(wanted, &proposed).await?;
-        return Ok(None);
-    }
-    changes::note_counts(context, &proposed).await?;
-    Ok(Some(proposed))
-}
 
-/// Executes a change set, and returns the stack once it is deployed.
-pub async fn execute(
-    context: &Context,
-    proposed: &Value,
-    no_rollback: bool,
-    observer: &mut dyn Observer,
-) -> Result<Value, Failure> {
-    let request = json!({
-        "StackName": proposed["StackId"], "ChangeSetName": proposed["ChangeSetName"], "DisableRollback": no_rollback,
-        "ClientRequestToken": client_token()?,
-    });
-    progress::follow(context, "ExecuteChangeSet", &request, &progress::DEPLOYED, observer).await
-}
 
 #[allow(clippy::option_option, reason = "the flag with its optional value")]
 async fn deploy(wanted: &Wanted, rehearse: Option<Option<&PathBuf>>, no_rollback: bool) -> Result<(), Failure> {
@@ -217,7 +143,7 @@ async fn deploy(wanted: &Wanted, rehearse: Option<Option<&PathBuf>>, no_rollback
     let mut observer = EventLines(context.screen);
     let stack = if let Some(proposed) = begin(wanted, &mut observer).await? {
         if let Some(scenario) = rehearse
-            && let Err(failure) = Box::pin(changes::rehearse(context, &proposed, scenario)).await
+            && let Err(failure) = Box::pin(rehearsal::rehearse(context, &proposed, scenario)).await
         {
             changes::withdraw(wanted, &proposed).await?;
             return Err(failure);

@@ -1,13 +1,12 @@
 //! Gives the cluster a project's policy for other machines, and tells the user what is held, which outside hosts are configured, and
 //! where the user's credentials are used.
 
-mod docker_settings;
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-pub(super) use docker_settings::variables as docker_variables;
+use drydock_stacks::docker_settings;
 use drydock_client::client::Kind;
 use drydock_client::failure::Failure;
 use drydock_explain::findings::printable;

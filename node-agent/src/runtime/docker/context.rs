@@ -1,7 +1,7 @@
 //! Finds the engine that the `docker` command would use.
 
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::LazyLock;
 
 use serde::Deserialize;
@@ -47,19 +47,18 @@ fn variable(name: &str) -> Option<String> {
     std::env::var(name).ok().filter(|value| !value.is_empty())
 }
 
-/// The folder of the `docker` command's settings.
-#[must_use]
-pub fn settings_folder() -> Option<PathBuf> {
-    variable("DOCKER_CONFIG").map(PathBuf::from).or_else(|| Some(Path::new(&variable("HOME")?).join(".docker")))
-}
-
 /// The engine of this process. It is chosen once, because a process must stay with its containers when the user switches contexts.
 ///
 /// # Errors
 /// The selected context doesn't exist.
 pub fn selection() -> Result<Selection, String> {
-    static SELECTION: LazyLock<Result<Selection, String>> =
-        LazyLock::new(|| select(variable("DOCKER_HOST"), variable("DOCKER_CONTEXT"), settings_folder().as_deref()));
+    static SELECTION: LazyLock<Result<Selection, String>> = LazyLock::new(|| {
+        select(
+            variable("DOCKER_HOST"),
+            variable("DOCKER_CONTEXT"),
+            drydock_programs::docker_settings_folder().as_deref(),
+        )
+    });
     SELECTION.clone()
 }
 

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use bollard::Docker;
 use bollard::query_parameters::InspectImageOptions;
 
-use crate::runtime::docker::{connect, context, login_relay};
+use crate::runtime::docker::{connect, login_relay};
 
 /// An engine, where one is reachable: the one that the `docker` command would use.
 pub async fn engine() -> Result<Docker, String> {
@@ -17,7 +17,7 @@ pub fn logins() -> Option<PathBuf> {
     if std::env::var_os(login_relay::VARIABLE).is_some() {
         return Some(login_relay::SOCKET.into());
     }
-    Some(context::settings_folder()?.join("config.json"))
+    Some(drydock_programs::docker_settings_folder()?.join("config.json"))
 }
 
 /// Whether the engine has the image.

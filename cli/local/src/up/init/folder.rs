@@ -5,9 +5,9 @@ use std::io::Read as _;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
+use drydock_stacks::templates::source::wrong;
 use drydock_client::failure::Failure;
 use drydock_cloudformation::TEMPLATE_BYTES_MAX;
-use drydock_commands::stack::source::wrong;
 use drydock_model::text_file;
 
 /// Entries of the folder. A larger folder is refused, because it was probably given by mistake.
