@@ -7,10 +7,10 @@ use drydock_client::locate::Subject;
 use drydock_client::options::{Options, named};
 use drydock_client::output::help;
 use drydock_commands::{
-    account, account_setting, attribute, audit, automation, capacity_provider, cluster, container_instance,
-    controller, daemon, database, discover, edge, events, exec, gateway, listener, load_balancer, logs, mail, names,
-    parameter, ps, run, secret, service, service_deployment, stack, target_group, task, task_definition, task_set,
-    token, trust, user, volume,
+    account, account_setting, attribute, audit, automation, capacity_provider, cluster, container_instance, controller,
+    daemon, database, discover, edge, events, exec, gateway, listener, load_balancer, logs, mail, names, parameter, ps,
+    run, secret, service, service_deployment, stack, target_group, task, task_definition, task_set, token, trust, user,
+    volume,
 };
 use drydock_dev::lifecycle;
 use drydock_local::{doctor, up};

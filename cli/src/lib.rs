@@ -17,8 +17,8 @@ use drydock_client::context::Context;
 use drydock_client::failure::Failure;
 use drydock_client::locate::{Located, locate};
 use drydock_client::options::Options;
-use drydock_client::output::Screen;
-use drydock_client::{login, options, output, runtime};
+use drydock_client::output::{self, Screen};
+use drydock_client::{login, runtime};
 use drydock_dev::lifecycle::{self, Verb};
 use drydock_local::{HAS_SERVERS, doctor, projects, up};
 use drydock_project::compose;
@@ -106,7 +106,9 @@ pub fn run(cli: Cli) -> Result<(), Failure> {
         Command::Account(verb) => {
             runtime::on_one_thread(drydock_commands::account::run(verb, &options, screen(&options)))
         }
-        Command::Check(arguments) if arguments.is_offline() => drydock_check_command::run_offline(&arguments, &options, screen(&options)),
+        Command::Check(arguments) if arguments.is_offline() => {
+            drydock_check_command::run_offline(&arguments, &options, screen(&options))
+        }
         client_command => runtime::on_one_thread(ask(&options, client_command)),
     }
 }

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::io::{Read as _, Write as _};
 use std::path::{Path, PathBuf};
 
-use drydock_stacks::templates::source::wrong;
 use clap::Subcommand;
 use drydock_account::{
     Catalog, Certificate, FORMAT, Identities, LoadBalancer, Network, SavedAccount, Vpc, Zone, ZoneVpc,
@@ -17,12 +16,12 @@ use drydock_client::output::{Screen, words};
 use drydock_explain::short::instant;
 use drydock_model::arn::is_region_name;
 use drydock_model::text_file;
+use drydock_stacks::templates::source::wrong;
 use futures_util::future::try_join_all;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use tokio::sync::Semaphore;
-
 
 /// A larger file is refused.
 const FILE_BYTES_MAX: u64 = 256 << 20;

@@ -17,6 +17,8 @@ use drydock_proto::ecs::{
 };
 use serde_json::json;
 
+use crate::database;
+
 /// Agents measure for about a second. They are asked so often, with this pause; then those that haven't answered are left out.
 const USAGE_ASKS: usize = 25;
 const USAGE_PAUSE: Duration = Duration::from_millis(200);
@@ -124,7 +126,7 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
                 force: Some(force),
             };
             let stranded =
-                if force { super::database::data_only_on(context, request.container_instance()).await } else { None };
+                if force { database::data_only_on(context, request.container_instance()).await } else { None };
             let answer = context.client.ask(Kind::Idempotent, request).await?;
             if let Some(data) = stranded {
                 context.screen.note(&format!(
@@ -163,7 +165,7 @@ async fn list(
 async fn warn_of_remaining_data(context: &Context, instances: &[ContainerInstance]) {
     for instance in instances.iter().filter(|instance| instance.status() == "DRAINING") {
         let arn = instance.container_instance_arn();
-        if let Some(data) = super::database::data_only_on(context, arn).await {
+        if let Some(data) = database::data_only_on(context, arn).await {
             let id = short_id(arn);
             context
                 .screen

@@ -14,10 +14,10 @@ use drydock_model::managed::CLUSTER;
 use drydock_proto::secretsmanager::GetSecretValueRequest;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Deserialize;
-use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-use super::{exec, secret};
+use crate::shared::databases::{Database, fetch, parse, servers};
+use crate::{exec, secret};
 
 const RESERVED_IN_URLS: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
 
@@ -66,45 +66,12 @@ pub enum Verb {
     },
 }
 
-/// The response of ListDatabases.
-#[derive(Debug, Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct Listing {
-    databases: Vec<Database>,
-    /// Absent before release 0.4.0.
-    #[serde(default)]
-    unreplicated_snapshots: Vec<Database>,
-}
-
 /// The response of AdoptVolume.
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct Adoption {
     folder: String,
     previous_folder: String,
-}
-
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, rename_all = "camelCase")]
-pub(super) struct Database {
-    pub(super) name: String,
-    pub(super) kind: String,
-    pub(super) arn: String,
-    pub(super) region: String,
-    engine: String,
-    pub(super) status: String,
-    pub(super) endpoint: String,
-    host: String,
-    pub(super) task: String,
-    problem: String,
-    warnings: Vec<String>,
-    unhealthy: bool,
-    needs_password: bool,
-    user: String,
-    #[serde(rename = "database")]
-    initial_database: String,
-    password_secret: String,
-    uses_tls: bool,
 }
 
 /// Runs the command.
@@ -128,26 +95,6 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
         Verb::Start { name, file } => find(context, all, &name)?.start(context, file).await,
         Verb::Adopt { name, instance, folder } => find(context, all, &name)?.adopt(context, &instance, folder).await,
     }
-}
-
-async fn fetch(context: &Context) -> Result<(Value, Vec<Database>), Failure> {
-    let response = tables::call(&context.client, Kind::Read, "rds", "ListDatabases", &json!({})).await?;
-    let mut listing: Listing = parse(&response)?;
-    listing.databases.extend(listing.unreplicated_snapshots);
-    Ok((response, listing.databases))
-}
-
-/// The databases and caches of `--region`, or else of all regions.
-pub(super) async fn servers(context: &Context) -> Result<Vec<Database>, Failure> {
-    let (_, mut all) = fetch(context).await?;
-    all.retain(|database| {
-        !database.is_snapshot() && context.client.region().is_none_or(|region| region == database.region)
-    });
-    Ok(all)
-}
-
-pub(super) fn parse<T: DeserializeOwned>(response: &Value) -> Result<T, Failure> {
-    T::deserialize(response).map_err(|error| Failure::Other(format!("the controller's response is malformed: {error}")))
 }
 
 /// Names the data that only this container instance has, if any. A failed lookup prints a warning, but doesn't stop the command,
@@ -302,10 +249,6 @@ impl Database {
 
     pub(super) fn is_search_domain(&self) -> bool {
         self.kind == "DomainStatus"
-    }
-
-    fn is_snapshot(&self) -> bool {
-        self.kind.ends_with("Snapshot")
     }
 
     async fn adopt(self, context: &Context, instance: &str, folder: Option<String>) -> Result<(), Failure> {

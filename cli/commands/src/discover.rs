@@ -13,7 +13,6 @@ use drydock_resolver::{Client, Directory, Ending, Name, Record, RecordType};
 use serde_json::{Value, json};
 use tonic::{Response, Status};
 
-
 /// The types that are looked up unless one is named.
 const USUAL_TYPES: [RecordType; 3] = [RecordType::A, RecordType::AAAA, RecordType::SRV];
 

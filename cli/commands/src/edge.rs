@@ -8,7 +8,7 @@ use drydock_client::client::Kind;
 use drydock_client::context::Context;
 use drydock_client::failure::Failure;
 use drydock_client::output::Table;
-use drydock_proto::control::{DescribeEdgesRequest, Edge, ListenerPlace};
+use drydock_proto::control::{DescribeEdgesRequest, Edge};
 
 /// Edges have opened a new listener within this; else nothing is said of where it answers.
 pub(super) const OPENED_MAX: Duration = Duration::from_secs(3);
@@ -38,12 +38,6 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
         }
         Verb::RootCertificate => context.screen.text(&answer.root_certificate),
     }
-}
-
-/// Where the listeners answer.
-pub(super) async fn places(context: &Context) -> Result<Vec<ListenerPlace>, Failure> {
-    let response = context.client.ask(Kind::Read, DescribeEdgesRequest { own: false }).await?;
-    Ok(response.edges.into_iter().flat_map(|edge| edge.listeners).collect())
 }
 
 /// Says where a listener doesn't answer at its own port, and why. It is there all the same if nobody can say.

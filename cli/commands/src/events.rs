@@ -18,7 +18,7 @@ use drydock_proto::control::event::Detail;
 use drydock_proto::control::{Event, WatchEventsRequest};
 use prost_types::Timestamp;
 
-use super::logs;
+use crate::shared::inputs;
 
 /// With --follow, events of this many entries of the log are shown before those to come.
 const ENTRIES_BEFORE: u64 = 30;
@@ -49,7 +49,7 @@ pub struct Arguments {
     #[arg(long)]
     task: Option<String>,
     /// Only events newer than a duration (10m, 2h) or a timestamp (2026-01-23T17:57:58Z).
-    #[arg(long, value_name = "TIME", value_parser = logs::since)]
+    #[arg(long, value_name = "TIME", value_parser = inputs::since)]
     since: Option<Timestamp>,
     /// Only events whose line contains this text.
     #[arg(long, value_name = "TEXT")]

@@ -11,8 +11,7 @@ use drydock_client::client::refused;
 use drydock_client::context::Context;
 use drydock_client::failure::{EXIT_INTERRUPTED, Failure};
 use drydock_client::locate::Subject;
-use drydock_client::output::terminal;
-use drydock_client::output::terminal::{Changed, Output, Stream};
+use drydock_client::output::terminal::{self, Changed, Output, Stream};
 use drydock_client::output::words::short_id;
 use drydock_client::sessions::{self, ToCommand, said};
 use drydock_client::{ids, pages};
@@ -26,7 +25,7 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::{Notify, Semaphore};
 use tonic::Streaming;
 
-use super::{run, task_definition};
+use crate::shared::{inputs, lookups};
 
 /// So many presses of Ctrl-C in a row end the session of `drydock run`, as they do with Docker.
 const INTERRUPTS_TO_LEAVE: usize = 3;
@@ -49,7 +48,7 @@ pub struct Arguments {
     #[command(flatten)]
     console: ConsoleFlags,
     /// A variable for the command; repeat for more. Without a value, it is copied from your environment.
-    #[arg(short, long, value_name = "NAME[=VALUE]", value_parser = run::variable)]
+    #[arg(short, long, value_name = "NAME[=VALUE]", value_parser = inputs::variable)]
     env: Vec<KeyValuePair>,
     /// The user who runs the command [default: root, as with ECS Exec].
     #[arg(short, long, value_name = "USER[:GROUP]")]
@@ -158,11 +157,11 @@ pub async fn run(context: &Context, arguments: Arguments) -> Result<(), Failure>
 
 /// Tells a command on a terminal what kind of terminal that is.
 pub(super) fn terminal_variable(console: Option<Console>) -> Option<KeyValuePair> {
-    run::variable("TERM").ok().filter(|_| console == Some(Console::Terminal))
+    inputs::variable("TERM").ok().filter(|_| console == Some(Console::Terminal))
 }
 
 async fn default_container(context: &Context, task: &Task) -> Result<String, Failure> {
-    let definition = task_definition::found(context, task.task_definition_arn().to_owned()).await?;
+    let definition = lookups::found(context, task.task_definition_arn().to_owned()).await?;
     let name = main_container(&definition, service_of_group(task.group())).map_or("", |container| container.name());
     context.screen.note(&format!("container {name}; --container chooses another"));
     Ok(name.to_owned())

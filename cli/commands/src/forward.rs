@@ -15,7 +15,8 @@ use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 use tokio::net::{TcpListener, TcpStream};
 
-use super::{database, exec, task_definition};
+use crate::shared::lookups;
+use crate::{database, exec};
 
 /// Open connections. Further ones wait until one ends.
 const CONNECTIONS_MAX: usize = 100;
@@ -122,7 +123,7 @@ impl Route {
 
     async fn dial_task(&self, task: &Task) -> Result<(u16, Dialled), Failure> {
         let Self { context, name, remote_port, .. } = self;
-        let definition = task_definition::found(context, task.task_definition_arn().to_owned()).await?;
+        let definition = lookups::found(context, task.task_definition_arn().to_owned()).await?;
         let mut mapped = Vec::new();
         for container in &definition.container_definitions {
             let mappings =

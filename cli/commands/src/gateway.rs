@@ -20,7 +20,8 @@ use drydock_proto::ecs::{
 };
 use serde::Serialize;
 
-use super::{edge, roles};
+use super::roles;
+use crate::shared::lookups;
 
 /// Verbs of the noun.
 #[derive(Debug, Subcommand)]
@@ -255,7 +256,7 @@ async fn describe(context: &Context, name: &str) -> Result<(), Failure> {
         return context.screen.document(&description);
     }
     context.screen.line(&description.summary())?;
-    let places = edge::places(context).await.or_else(Failure::unless_denied)?;
+    let places = lookups::listener_places(context).await.or_else(Failure::unless_denied)?;
     let mut table = Table::new(&["SERVICE", "PORT", "STATUS", "URL"]);
     for route in &description.gateway_routes {
         table.row([

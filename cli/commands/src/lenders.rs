@@ -5,7 +5,7 @@ use drydock_client::failure::Failure;
 use drydock_client::pages;
 use drydock_proto::ecs::{ListServicesRequest, Service, TaskDefinition};
 
-use super::{places, task_definition};
+use crate::shared::{lookups, places};
 
 /// Services of a cluster that are compared with the family. Further ones can be named with `--like`.
 const SERVICES_MAX: usize = 50;
@@ -36,7 +36,7 @@ pub(super) async fn for_family(context: &Context, family: &str) -> Result<Option
     let mut best: Option<([bool; 4], Lender)> = None;
     for place in places::clusters(context).await? {
         let context = places::enter(context, &place)?;
-        let wanted = match task_definition::found(&context, family.to_owned()).await {
+        let wanted = match lookups::found(&context, family.to_owned()).await {
             Err(Failure::Ecs { .. }) => continue,
             found => found?,
         };
@@ -47,7 +47,7 @@ pub(super) async fn for_family(context: &Context, family: &str) -> Result<Option
         for service in pages::services(&context.client, &context.cluster, &arns).await?.0 {
             let of_task_set = service.task_sets.first().and_then(|set| set.task_definition.as_ref());
             let Some(arn) = service.task_definition.as_ref().or(of_task_set) else { continue };
-            let rank = likeness(&wanted, &task_definition::found(&context, arn.clone()).await?);
+            let rank = likeness(&wanted, &lookups::found(&context, arn.clone()).await?);
             if best.as_ref().is_none_or(|(best_rank, _)| rank > *best_rank) {
                 best = Some((rank, Lender { context: context.clone(), service, family: Some(family.to_owned()) }));
             }

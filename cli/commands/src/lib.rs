@@ -1,4 +1,5 @@
-//! The nouns and their verbs: each file holds one noun, from its arguments to its tables. All of them speak to a
+//! The nouns and their verbs: each file or folder holds one noun, from its arguments to its tables, and [`shared`] has what
+//! several of them need. All of them speak to a
 //! controller through `drydock_client`, which also prints their output.
 
 pub mod account;
@@ -15,17 +16,12 @@ pub mod cost;
 pub mod daemon;
 pub mod database;
 pub mod discover;
-pub mod distributions;
 pub mod edge;
 pub mod events;
 pub mod exec;
-pub mod explain;
-pub mod express;
 pub mod findings;
 pub mod forward;
-mod functions;
 pub mod gateway;
-pub mod interrupt;
 pub mod join_lines;
 mod lenders;
 pub mod listener;
@@ -35,30 +31,18 @@ pub mod logs;
 pub mod mail;
 pub mod managed_instances;
 pub mod names;
-pub mod open;
 pub mod parameter;
-mod places;
-mod probe;
 pub mod protection;
 pub mod ps;
 pub mod recovery;
 mod roles;
-pub mod rollback;
 pub mod run;
 pub mod secret;
 pub mod service;
-pub mod service_create;
-pub mod service_deploy;
 pub mod service_deployment;
-pub mod service_description;
-mod service_images;
-pub mod service_revisions;
-pub mod service_traffic;
+pub mod shared;
 pub mod stack;
 pub mod status;
-pub mod status_overview;
-pub mod status_problems;
-mod status_progress;
 pub mod target_group;
 pub mod task;
 pub mod task_definition;
@@ -70,4 +54,3 @@ pub mod trust;
 pub mod user;
 pub mod volume;
 pub mod volume_flags;
-pub mod wait;

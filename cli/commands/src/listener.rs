@@ -15,7 +15,8 @@ use drydock_proto::elasticloadbalancingv2::{
     ProtocolEnum, Rule, RuleCondition,
 };
 
-use super::load_balancer::replace;
+use crate::edge;
+use crate::shared::inputs::replace;
 
 /// Verbs of the noun.
 #[derive(Debug, Subcommand)]
@@ -129,7 +130,7 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
             let answer = context.client.ask(Kind::Idempotent, request).await?;
             context.screen.answer_line(&answer, || format!("created listener {listener}"))?;
             if let Some(made) = answer.listeners.first() {
-                super::edge::note_detours(context, made.listener_arn(), super::edge::OPENED_MAX).await;
+                edge::note_detours(context, made.listener_arn(), edge::OPENED_MAX).await;
             }
             Ok(())
         }

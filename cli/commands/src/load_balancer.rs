@@ -17,6 +17,9 @@ use drydock_proto::elasticloadbalancingv2::{
     LoadBalancerSchemeEnum, LoadBalancerTypeEnum, ModifyLoadBalancerAttributesInput, Tag,
 };
 
+use crate::shared::inputs::replace;
+use crate::{edge, listener};
+
 /// Verbs of the noun.
 #[derive(Debug, Subcommand)]
 pub enum Verb {
@@ -136,13 +139,6 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
     }
 }
 
-/// Flags win over a file.
-pub(super) fn replace<T>(list: &mut Vec<T>, given: Vec<T>) {
-    if !given.is_empty() {
-        *list = given;
-    }
-}
-
 async fn table(context: &Context, all: &[LoadBalancer]) -> Result<Table, Failure> {
     let mut table = Table::new(&["LOAD BALANCER", "TYPE", "ADDRESS", "LISTENERS"]);
     for one in all {
@@ -166,11 +162,11 @@ async fn rules(context: &Context, of: &LoadBalancer) -> Result<Table, Failure> {
             table.row([
                 format!("{}:{}", of.dns_name(), listener.port()),
                 rule.priority().to_owned(),
-                super::listener::conditions(&rule),
+                listener::conditions(&rule),
                 balancers::does(&rule.actions),
             ]);
         }
-        super::edge::note_detours(context, listener.listener_arn(), Duration::ZERO).await;
+        edge::note_detours(context, listener.listener_arn(), Duration::ZERO).await;
     }
     Ok(table)
 }

@@ -12,7 +12,7 @@ use drydock_explain::short::{age, instant};
 use drydock_services::held_mail::{Envelope, Mail};
 use serde_json::{Value, json};
 
-use super::database::parse;
+use crate::shared::databases::parse;
 
 /// The verbs of the command.
 #[derive(Debug, Subcommand)]

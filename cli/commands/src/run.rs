@@ -14,14 +14,17 @@ use drydock_client::runtime::stop_signal;
 use drydock_client::{pages, standalone};
 use drydock_model::local::{Console, RUN_GROUP_PREFIX, main_container};
 use drydock_proto::ecs::{
-    ContainerDefinition, ContainerOverride, KeyValuePair, NetworkMode, Service, StopTaskRequest, Task, TaskDefinition,
+    ContainerDefinition, ContainerOverride, KeyValuePair, NetworkMode, StopTaskRequest, Task, TaskDefinition,
     TaskOverride,
 };
 
-use super::exec::{ConsoleFlags, Session};
-use super::lenders::Lender;
-use super::volume_flags::VolumeFlags;
-use super::{exec, explain, lenders, logs, places, task_definition, wait};
+use crate::exec::{self, ConsoleFlags, Session};
+use crate::lenders::{self, Lender};
+use crate::logs;
+use crate::shared::inputs::variable;
+use crate::shared::lookups::{self, find_service};
+use crate::shared::{explain, places, wait};
+use crate::volume_flags::VolumeFlags;
 
 /// The wait for the container to start. Then the task is stopped. The command itself may take any time.
 const START_MAX: Duration = Duration::from_secs(600);
@@ -58,15 +61,6 @@ pub struct Arguments {
     /// The command and its arguments [default: the container's own command].
     #[arg(trailing_var_arg = true)]
     command: Vec<String>,
-}
-
-pub(super) fn variable(text: &str) -> Result<KeyValuePair, String> {
-    let (name, value) = match text.split_once('=') {
-        Some(("", _)) => return Err("the variable needs a name".to_owned()),
-        Some((name, value)) => (name, value.to_owned()),
-        None => (text, std::env::var(text).map_err(|error| format!("{error}; write NAME=VALUE"))?),
-    };
-    Ok(KeyValuePair { name: Some(name.to_owned()), value: Some(value) })
 }
 
 /// Does what `drydock run SERVICE -- COMMAND` does.
@@ -107,19 +101,11 @@ pub async fn run(context: &Context, arguments: Arguments) -> Result<(), Failure>
     Box::pin(run_like(&lender, arguments)).await
 }
 
-pub(super) async fn find_service(context: &Context, name: &str) -> Result<Service, Failure> {
-    let (services, failures) = pages::services(&context.client, &context.cluster, &[name.to_owned()]).await?;
-    context.none_failed(&failures)?;
-    let service = services.into_iter().find(|service| service.status() == "ACTIVE");
-    service.ok_or_else(|| Failure::Missing { noun: "service".to_owned(), name: name.to_owned() })
-}
-
 async fn run_like(lender: &Lender, arguments: Arguments) -> Result<(), Failure> {
     let Lender { context, service, family } = lender;
     let console = arguments.console.choose()?;
     let mut request = standalone::request_like(service)?;
-    let definition =
-        task_definition::found(context, family.as_deref().unwrap_or(request.task_definition()).to_owned()).await?;
+    let definition = lookups::found(context, family.as_deref().unwrap_or(request.task_definition()).to_owned()).await?;
     let name = if family.is_some() { definition.family() } else { service.service_name() };
     if family.is_some() {
         request.task_definition.clone_from(&definition.task_definition_arn);

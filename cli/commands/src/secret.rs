@@ -7,16 +7,16 @@ use clap::{Args, Subcommand};
 use drydock_client::client::{Kind, client_token};
 use drydock_client::context::Context;
 use drydock_client::failure::{EXIT_INTERRUPTED, Failure};
-use drydock_client::output::terminal::Changed;
+use drydock_client::output::terminal::{self, Changed};
 use drydock_client::output::words::{age, now, text};
-use drydock_client::output::{Screen, Table, terminal};
+use drydock_client::output::{Screen, Table};
 use drydock_model::text_file;
 use drydock_proto::secretsmanager::{
     CreateSecretRequest, DeleteSecretRequest, GetSecretValueRequest, ListSecretsRequest, ListSecretsResponse,
     PutSecretValueRequest,
 };
 
-use super::interrupt;
+use crate::shared::interrupt;
 
 /// Verbs of the noun.
 #[derive(Debug, Subcommand)]

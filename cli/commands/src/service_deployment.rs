@@ -7,18 +7,16 @@ use drydock_client::client::Kind;
 use drydock_client::context::Context;
 use drydock_client::failure::Failure;
 use drydock_client::locate::Subject;
-use drydock_client::output::words::{age, clock, instant, name_of, now, number, spelling, text, until};
+use drydock_client::output::words::{age, name_of, now, spelling};
 use drydock_client::output::{Format, Table};
-use drydock_client::pages;
 use drydock_proto::ecs::{
     ContinueServiceDeploymentRequest, DeploymentLifecycleHookAction, DeploymentLifecycleHookStatus,
-    DescribeServiceDeploymentsRequest, DescribeServiceDeploymentsResponse, ListServiceDeploymentsRequest,
-    ListServiceDeploymentsResponse, ServiceDeployment, ServiceDeploymentBrief, ServiceDeploymentLifecycleStage,
-    ServiceDeploymentRollbackMonitorsStatus, ServiceDeploymentStatus, ServiceRevision, StopServiceDeploymentRequest,
-    StopServiceDeploymentStopType,
+    DescribeServiceDeploymentsResponse, ListServiceDeploymentsResponse, ServiceDeploymentStatus, ServiceRevision,
+    StopServiceDeploymentRequest, StopServiceDeploymentStopType,
 };
 
-use super::{explain, rollback};
+use crate::shared::deployments::{self, all, describe, lines, list};
+use crate::shared::explain;
 
 /// Verbs of the noun. A deployment is named by its ARN or its end, SERVICE/ID; a service's name stands for its newest one.
 #[derive(Debug, Subcommand)]
@@ -97,7 +95,9 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
         Verb::List { service } => {
             let answer = list(context, service, None).await?;
             let revisions = match context.screen.format {
-                Format::Table => rollback::revisions(context, rollback::targets(&answer.service_deployments)).await?,
+                Format::Table => {
+                    deployments::revisions(context, deployments::targets(&answer.service_deployments)).await?
+                }
                 _ => BTreeMap::new(),
             };
             context.screen.answer(&answer, || table(&answer, &revisions))
@@ -110,7 +110,7 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
             }
             for found in &answer.service_deployments {
                 let target = found.target_service_revision.as_ref().and_then(|target| target.arn.clone());
-                let revisions = rollback::revisions(context, target.into_iter().collect()).await?;
+                let revisions = deployments::revisions(context, target.into_iter().collect()).await?;
                 let runs = revisions.values().next().map(|target| format!("runs {}", runs(target)));
                 let mut lines = lines(found);
                 if context.screen.is_for_people() {
@@ -164,37 +164,6 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
 /// A deployment as people name it; its whole ARN where a program reads.
 fn named<'a>(context: &Context, arn: &'a str) -> &'a str {
     if context.screen.is_for_people() { short(arn) } else { arn }
-}
-
-/// All deployments of a service that are remembered, the newest first.
-///
-/// # Errors
-/// Those of the calls.
-pub async fn all(context: &Context, service: &str) -> Result<Vec<ServiceDeploymentBrief>, Failure> {
-    let page = async |next_token| {
-        let answer = list(context, service.to_owned(), next_token).await?;
-        Ok((answer.service_deployments, answer.next_token))
-    };
-    pages::all(page).await
-}
-
-async fn list(
-    context: &Context,
-    service: String,
-    next_token: Option<String>,
-) -> Result<ListServiceDeploymentsResponse, Failure> {
-    let (cluster, service) = (context.in_cluster(), Some(service));
-    let request = ListServiceDeploymentsRequest { cluster, service, next_token, ..Default::default() };
-    context.client.ask(Kind::Read, request).await
-}
-
-/// DescribeServiceDeployments of one.
-///
-/// # Errors
-/// Those of the call.
-pub async fn describe(context: &Context, arn: String) -> Result<DescribeServiceDeploymentsResponse, Failure> {
-    let request = DescribeServiceDeploymentsRequest { service_deployment_arns: vec![arn] };
-    context.client.ask(Kind::Read, request).await
 }
 
 /// The ARN itself, that which ends in SERVICE/ID, or that of the newest deployment of the service with this name.
@@ -259,60 +228,6 @@ fn table(answer: &ListServiceDeploymentsResponse, revisions: &BTreeMap<String, S
         ]);
     }
     table
-}
-
-/// What a deployment is at, on a few lines: also what `service deploy --wait` shows.
-#[must_use]
-pub fn lines(deployment: &ServiceDeployment) -> Vec<String> {
-    let mut lines = vec![
-        text(deployment.service_deployment_arn.as_deref()),
-        format!(
-            "{} at {}",
-            spelling::<ServiceDeploymentStatus>(deployment.status),
-            spelling::<ServiceDeploymentLifecycleStage>(deployment.lifecycle_stage)
-        ),
-    ];
-    if let Some(reason) = &deployment.status_reason {
-        lines.push(reason.clone());
-    }
-    if let Some(target) = &deployment.target_service_revision {
-        let traffic = target.requested_production_traffic_weight;
-        let traffic = traffic.map(|weight| format!(", {weight} % of production traffic")).unwrap_or_default();
-        lines.push(format!(
-            "target: {} requested, {} running, {} pending{traffic}",
-            number(target.requested_task_count),
-            number(target.running_task_count),
-            number(target.pending_task_count)
-        ));
-    }
-    let breaker = deployment.deployment_circuit_breaker.as_ref();
-    let disabled = |status| status == ServiceDeploymentRollbackMonitorsStatus::Disabled;
-    if let Some(breaker) = breaker.filter(|breaker| !disabled(breaker.status())) {
-        lines.push(format!(
-            "circuit breaker: {} of {} failures, {}",
-            number(breaker.failure_count),
-            number(breaker.threshold),
-            spelling::<ServiceDeploymentRollbackMonitorsStatus>(breaker.status)
-        ));
-    }
-    if let Some(rollback) = &deployment.rollback {
-        let since = clock(rollback.started_at.as_ref());
-        lines.push(format!("rollback since {since}: {}", text(rollback.reason.as_deref())));
-    }
-    for hook in &deployment.lifecycle_hook_details {
-        let waits = hook.status() == DeploymentLifecycleHookStatus::AwaitingAction;
-        let expires = hook.expires_at.as_ref().filter(|_| waits).map(|at| {
-            let action = spelling::<DeploymentLifecycleHookAction>(hook.timeout_action);
-            format!(", {action} in {}", until(Some(&instant(now())), at))
-        });
-        lines.push(format!(
-            "hook {}: {}{}",
-            text(hook.hook_id.as_deref()),
-            spelling::<DeploymentLifecycleHookStatus>(hook.status),
-            expires.unwrap_or_default()
-        ));
-    }
-    lines
 }
 
 #[cfg(test)]

@@ -21,7 +21,7 @@ use drydock_proto::elasticloadbalancingv2::{
 use drydock_rehearsal::{Operation, Setting};
 use drydock_simulator::rehearsal::scenario::TargetGroupChange;
 
-use super::load_balancer::replace;
+use crate::shared::inputs::replace;
 
 /// Where there is no load balancer whose VPC it could have.
 const VPC: &str = "vpc-0";

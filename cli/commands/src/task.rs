@@ -9,8 +9,8 @@ use drydock_client::context::Context;
 use drydock_client::failure::Failure;
 use drydock_client::load::request::TASK;
 use drydock_client::output::live::Progress;
-use drydock_client::output::words::{age, name_of, now, number, short_id, spelling, tasks as counted, text};
-use drydock_client::output::{Format, Room, Table, words};
+use drydock_client::output::words::{self, age, name_of, now, number, short_id, spelling, tasks as counted, text};
+use drydock_client::output::{Format, Room, Table};
 use drydock_client::service_flags::{ExecFlags, LaunchTypeFlag, NetworkFlags, PlacementFlags, TagFlags};
 use drydock_client::{flags, ids, pages};
 use drydock_explain::failure::in_short as why;
@@ -22,8 +22,9 @@ use drydock_proto::ecs::{
     TaskOverride, TaskStopCode,
 };
 
-use super::volume_flags::VolumeFlags;
-use super::{cost, explain, interrupt, places, protection, task_definition, timeline, wait};
+use crate::shared::{explain, interrupt, lookups, places, wait};
+use crate::volume_flags::VolumeFlags;
+use crate::{cost, protection, timeline};
 
 /// Verbs of the noun.
 #[derive(Debug, Subcommand)]
@@ -340,7 +341,7 @@ async fn only_container(context: &Context, arguments: Run) -> Result<Run, Failur
     let Some(definition) = arguments.task_definition.clone() else {
         return Err(Failure::Usage("--env and the command are for one container: name it by --container".to_owned()));
     };
-    let found = task_definition::found(context, definition).await?;
+    let found = lookups::found(context, definition).await?;
     let names: Vec<String> = found.container_definitions.into_iter().filter_map(|container| container.name).collect();
     match <[String; 1]>::try_from(names) {
         Ok([only]) => Ok(Run { container: Some(only), ..arguments }),

@@ -19,6 +19,9 @@ use drydock_proto::ecs::{
     TaskDefinition, TaskDefinitionField, TaskDefinitionStatus,
 };
 
+use crate::shared::inputs;
+use crate::shared::lookups::short_name;
+
 /// Verbs of the noun.
 #[derive(Debug, Subcommand)]
 pub enum Verb {
@@ -161,9 +164,7 @@ impl DefinitionFile {
 
     pub(super) async fn register(self, context: &Context) -> Result<RegisterTaskDefinitionResponse, Failure> {
         let rules = |request: &_| validate_registration(request).err().map(|error| error.message);
-        register(context, self.request)
-            .await
-            .map_err(|failure| super::service::placed(failure, self.source.as_ref(), rules))
+        register(context, self.request).await.map_err(|failure| inputs::placed(failure, self.source.as_ref(), rules))
     }
 }
 
@@ -182,12 +183,6 @@ pub async fn register(
 #[must_use]
 pub fn registered(answer: &RegisterTaskDefinitionResponse) -> String {
     format!("registered {}", answer.task_definition.as_ref().map(short_name).unwrap_or_default())
-}
-
-/// `family:revision`.
-#[must_use]
-pub fn short_name(definition: &TaskDefinition) -> String {
-    format!("{}:{}", definition.family.as_deref().unwrap_or_default(), definition.revision.unwrap_or_default())
 }
 
 fn status_of(definition: &TaskDefinition) -> String {
@@ -239,15 +234,6 @@ async fn list_families(context: &Context, prefix: Option<String>, status: Status
         answer.families.iter().for_each(|family| table.row([family.clone()]));
         table
     })
-}
-
-/// The task definition of that name.
-///
-/// # Errors
-/// Those of the call.
-pub async fn found(context: &Context, name: String) -> Result<TaskDefinition, Failure> {
-    let request = DescribeTaskDefinitionRequest { task_definition: Some(name), ..Default::default() };
-    Ok(context.client.ask(Kind::Read, request).await?.task_definition.unwrap_or_default())
 }
 
 async fn describe(context: &Context, task_definition: String) -> Result<(), Failure> {

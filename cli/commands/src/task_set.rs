@@ -23,8 +23,8 @@ use drydock_proto::ecs::{
     UpdateServicePrimaryTaskSetRequest, UpdateTaskSetRequest, UpdateTaskSetResponse,
 };
 
-use super::interrupt;
-use super::wait::POLL;
+use crate::shared::interrupt;
+use crate::shared::wait::POLL;
 
 /// Verbs of the noun.
 #[derive(Debug, Subcommand)]

@@ -20,7 +20,7 @@ use prost_types::Timestamp;
 use serde::Serialize;
 use serde_json::json;
 
-use super::{explain, logs, rollback, service_deployment};
+use crate::shared::{deployments, explain, inputs};
 
 /// Arguments of the command.
 #[derive(Debug, Args)]
@@ -31,7 +31,7 @@ pub struct Arguments {
     #[arg(long)]
     all_clusters: bool,
     /// Only entries newer than a duration (10m, 2h) or a timestamp (2026-01-23T17:57:58Z).
-    #[arg(long, value_name = "TIME", value_parser = logs::since)]
+    #[arg(long, value_name = "TIME", value_parser = inputs::since)]
     since: Option<Timestamp>,
     /// Only lines that contain this text.
     #[arg(long, value_name = "TEXT")]
@@ -152,8 +152,8 @@ fn seconds(time: &Timestamp) -> f64 {
 
 /// How each deployment went, at its end, or now where it goes on.
 async fn deployments(context: &Context, service: &str) -> Result<Vec<(Timestamp, String)>, Failure> {
-    let briefs = service_deployment::all(context, service).await?;
-    let revisions = rollback::revisions(context, rollback::targets(&briefs)).await?;
+    let briefs = deployments::all(context, service).await?;
+    let revisions = deployments::revisions(context, deployments::targets(&briefs)).await?;
     let told = briefs.iter().rev().filter_map(|brief| {
         let definition = name_of(revisions.get(brief.target_service_revision_arn())?.task_definition());
         let state = match brief.status() {

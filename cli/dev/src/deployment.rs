@@ -3,15 +3,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant, SystemTime};
 
-use drydock_stacks::{Site, inventions};
 use drydock_client::client::Kind;
 use drydock_client::failure::Failure;
 use drydock_client::output::{print, secrets};
-use drydock_commands::{check, distributions, run, service_traffic};
+use drydock_commands::run;
+use drydock_commands::service::traffic;
+use drydock_commands::shared::distributions;
 use drydock_explain::findings::{Detail, counts, is_failure, lines, printable};
 use drydock_local::projects::built_images;
 use drydock_project::plan::Stack;
 use drydock_proto::control::{CheckRequest, Finding, StatusRequest, Verdict};
+use drydock_stacks::{Site, inventions};
 
 use super::ports::{self, OpenPort};
 use super::record::Record;
@@ -151,7 +153,11 @@ impl<'a> Deployer<'a> {
             inventions::note_failure(&site);
             session.record.store_facts(site.facts.take()).await?;
         }
-        let outcome = Box::pin(drydock_stacks::deploy(&session.plan().parts, &site)).await;
+        let plan = session.plan();
+        let outcome = tokio::select! {
+            outcome = Box::pin(drydock_stacks::deploy(&plan.parts, &site)) => outcome,
+            never = Box::pin(session.record.keep_deploying()) => never,
+        };
         // A deployment that has failed may have started containers too.
         outside::review(session).await;
         let stored = self.store_facts(&site).await;
@@ -299,7 +305,7 @@ impl<'a> Deployer<'a> {
             rows.extend(distribution.urls.into_iter().map(|url| (format!("distribution {}", distribution.name), url)));
         }
         for service in self.services().await? {
-            match service_traffic::routes(&service.context, service.name()).await {
+            match traffic::routes(&service.context, service.name()).await {
                 Ok(routes) => rows.extend(routes.into_iter().map(|route| (service.name().to_owned(), route.address))),
                 // No listener leads to the service.
                 Err(Failure::Partly(_)) => {}
@@ -315,7 +321,7 @@ impl<'a> Deployer<'a> {
         }));
         rows.extend(self.outputs.iter().map(|(name, value)| (format!("output {name}"), printable(value))));
 
-        let mut report = check::ask(&context.client, CheckRequest::default()).await?;
+        let mut report = drydock_client::findings::ask(&context.client, CheckRequest::default()).await?;
         secrets::mask().hide_in_report(&mut report);
         let findings = report.findings;
         let mut text = finding_lines(&findings, self.shown_findings.as_deref());
@@ -326,7 +332,7 @@ impl<'a> Deployer<'a> {
             text.push(String::new());
             self.shown_rows = rows;
         }
-        print(&check::painted(&text, &context.screen))
+        print(&drydock_client::findings::painted(&text, &context.screen))
     }
 }
 

@@ -3,6 +3,7 @@
 use std::fs::{DirBuilder, File, TryLockError};
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use drydock_client::client::{Client, Kind};
 use drydock_client::failure::Failure;
@@ -16,6 +17,8 @@ use drydock_proto::control::{
 use tokio::sync::Mutex;
 
 use drydock_stacks::BUILD_LOCK;
+
+const CLAIM_LOOK_PAUSE: Duration = Duration::from_secs(2);
 
 pub(super) struct Record {
     client: Client,
@@ -154,6 +157,18 @@ impl Record {
             self.update(|project| project.is_deploying = false).await?;
         }
         Ok(())
+    }
+
+    /// Never returns. The leader ends the deployment of a command that has been silent, as after Ctrl-Z, so the claim is made again.
+    pub(super) async fn keep_deploying(&self) -> ! {
+        loop {
+            tokio::time::sleep(CLAIM_LOOK_PAUSE).await;
+            let is_lost = |stored: LocalProject| !stored.is_deploying;
+            // The deployment itself reports a cluster that doesn't respond.
+            if find(&self.client, &self.name).await.is_ok_and(|stored| stored.is_some_and(is_lost)) {
+                drop(self.update(|_| {}).await);
+            }
+        }
     }
 
     /// Fails if the cluster has stopped, or has lost the project in a reset.

@@ -28,10 +28,10 @@ use super::health_lines::{Fate, HealthLines};
 use super::outside::{self, Notices};
 use super::record::Record;
 use super::services::Services;
+use super::sync;
 use super::updates::{Backlog, Builder};
 use super::versions::{self, Versions};
 use super::watcher::Watcher;
-use super::sync;
 
 /// The time between two looks for new findings.
 const LOOK_PAUSE: Duration = Duration::from_secs(2);
@@ -212,7 +212,10 @@ impl Session {
             }
             let plan = self.plan();
             if batch.is_incomplete
-                || batch.paths.iter().any(|path| plan.parts.iter().any(|part| drydock_stacks::is_input(&part.stack, path)))
+                || batch
+                    .paths
+                    .iter()
+                    .any(|path| plan.parts.iter().any(|part| drydock_stacks::is_input(&part.stack, path)))
             {
                 self.deployment_request.notify_one();
             }

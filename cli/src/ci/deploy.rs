@@ -7,14 +7,13 @@ use drydock_client::context::Context;
 use drydock_client::failure::Failure;
 use drydock_client::output::live::Progress;
 use drydock_client::output::reminder::Reminder;
-use drydock_commands::service::Wait;
-use drydock_commands::{explain, task_definition, wait};
+use drydock_commands::shared::explain;
+use drydock_commands::shared::wait::{self, Wait};
+use drydock_commands::task_definition;
 use drydock_explain::failure::{cause, failure_lines};
 use drydock_local::up::console::Console;
 use drydock_proto::control::TaskFailure;
-use drydock_proto::ecs::{
-    LoadBalancer, LoadBalancerList, RegisterTaskDefinitionRequest, Service, Task, UpdateServiceRequest,
-};
+use drydock_proto::ecs::{LoadBalancer, LoadBalancerList, RegisterTaskDefinitionRequest, Service, Task, UpdateServiceRequest};
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 

@@ -5,15 +5,18 @@ use std::time::Duration;
 
 use drydock_client::output::{Room, words};
 use drydock_commands::ps::rows::Row;
-use drydock_commands::service_description::{Beside, description};
-use drydock_commands::status::ClusterOverview;
-use drydock_commands::{service, status_overview, task, wait};
+use drydock_commands::task;
+use drydock_commands::service::self;
+use drydock_commands::service::description::{self, Beside, description};
+use drydock_commands::shared::{lines, wait};
+use drydock_commands::status::clusters::ClusterOverview;
+use drydock_commands::status::overview;
 use drydock_explain::event::Teller;
 use drydock_explain::failure::failure_line;
 use drydock_explain::fit::wrapped;
 use drydock_explain::service::wait_lines;
-use drydock_proto::control::event::Detail;
 use drydock_proto::control::{DeploymentStateChange, Event, ExplainServiceResponse, ServiceAction, StatusResponse};
+use drydock_proto::control::event::Detail;
 use drydock_proto::ecs::{Cluster, ContainerInstance, Service, Task, TaskStopCode};
 use expect_test::{Expect, expect};
 use serde_json::{Value, json};
@@ -125,9 +128,9 @@ fn status_begins_with_what_runs() {
     let services = [a_service(NAME), a_service(OTHER)];
     let room = Room::Columns(COLUMNS);
     let row = |service| Row::of_service(&service, &Default::default(), vec!["http://127.31.0.1".to_owned()]);
-    let picture = status_overview::of_services(&services.map(row), 2, room, false)
-        + &status_overview::of_cluster(&found, None, room, false)
-        + &status_overview::of_controllers(&status, room, false);
+    let picture = overview::of_services(&services.map(row), 2, room, false)
+        + &overview::of_cluster(&found, None, room, false)
+        + &overview::of_controllers(&status, room, false);
     is(
         &picture,
         &expect![[r#"
@@ -150,7 +153,7 @@ fn status_begins_with_what_runs() {
 fn lists_of_services_and_tasks() {
     let room = Room::Columns(COLUMNS);
     is(
-        &service::table(&[a_service(NAME), a_service(OTHER)]).fitted(room).render(false),
+        &description::table(&[a_service(NAME), a_service(OTHER)]).fitted(room).render(false),
         &expect![[r#"
             SERVICE                                    DESIRED  RUNNING  ROLLOUT
             bookshop-production-frontend-eu-central-1       40       37  IN_PROGRESS
@@ -342,7 +345,7 @@ fn usual_waits_need_no_second_line() {
 
 #[test]
 fn what_was_done_is_told_on_one_line() {
-    let told = |name: &str| service::service_line("deployed", Some(&a_service(name)), Room::Columns(COLUMNS));
+    let told = |name: &str| lines::service_line("deployed", Some(&a_service(name)), Room::Columns(COLUMNS));
     are(
         &["web", NAME].map(told),
         &expect![[r#"

@@ -17,8 +17,10 @@ use drydock_proto::ecs::{
 
 use super::definition;
 use super::status::{self, Status};
-use crate::service::Wait;
-use crate::{capacity_provider, interrupt, wait};
+use crate::capacity_provider;
+use crate::shared::interrupt;
+use crate::shared::lookups::cluster_arn;
+use crate::shared::wait::{self, Wait};
 
 /// Arguments of `daemon create`.
 #[derive(Debug, Args)]
@@ -104,7 +106,7 @@ pub(super) async fn create(context: &Context, arguments: Create) -> Result<(), F
     let Create { name, settings, tag } = arguments;
     let request = CreateDaemonRequest {
         daemon_name: Some(name.clone()),
-        cluster_arn: Some(super::cluster_arn(context).await?),
+        cluster_arn: Some(cluster_arn(context).await?),
         capacity_provider_arns: settings.provider_arns(context).await?,
         daemon_task_definition_arn: settings.definition_arn(context).await?,
         deployment_configuration: settings.merged(None),

@@ -5,19 +5,15 @@ pub mod deploy;
 mod status;
 
 use clap::Subcommand;
-use drydock_client::balancers::is_arn;
 use drydock_client::client::Kind;
 use drydock_client::context::Context;
 use drydock_client::failure::Failure;
 use drydock_client::locate::Subject;
 use drydock_client::output::words::name_of;
-use drydock_client::pages;
-use drydock_proto::ecs::{DaemonSummary, DeleteDaemonRequest, ListDaemonsRequest};
+use drydock_proto::ecs::DeleteDaemonRequest;
 
-use super::logs;
-
-/// The beginning of the group of a daemon's tasks.
-pub(super) const GROUP_PREFIX: &str = "daemon:";
+use crate::logs;
+use crate::shared::lookups::daemon_arn;
 
 /// Verbs of the noun.
 #[derive(Debug, Subcommand)]
@@ -79,53 +75,17 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
     match verb {
         Verb::Create(arguments) => Box::pin(deploy::create(context, *arguments)).await,
         Verb::Deploy { daemon, settings } => {
-            Box::pin(deploy::update(context, &arn_of(context, &daemon).await?, &settings)).await
+            Box::pin(deploy::update(context, &daemon_arn(context, &daemon).await?, &settings)).await
         }
         Verb::List => status::list(context).await,
-        Verb::Describe { daemon } => status::describe(context, &arn_of(context, &daemon).await?).await,
-        Verb::Deployments { daemon } => status::deployments(context, &arn_of(context, &daemon).await?).await,
+        Verb::Describe { daemon } => status::describe(context, &daemon_arn(context, &daemon).await?).await,
+        Verb::Deployments { daemon } => status::deployments(context, &daemon_arn(context, &daemon).await?).await,
         Verb::Logs(arguments) => Box::pin(logs::run(context, arguments.of_daemons())).await,
         Verb::Delete { daemon } => {
-            let request = DeleteDaemonRequest { daemon_arn: Some(arn_of(context, &daemon).await?) };
+            let request = DeleteDaemonRequest { daemon_arn: Some(daemon_arn(context, &daemon).await?) };
             let response = context.client.ask(Kind::Once, request).await?;
             context.screen.answer_line(&response, || format!("deleting daemon {}", name_of(&daemon)))
         }
         Verb::Definition(verb) => definition::run(context, verb).await,
-    }
-}
-
-/// The operations on daemons take only ARNs.
-async fn cluster_arn(context: &Context) -> Result<String, Failure> {
-    let (clusters, failures) = pages::clusters(&context.client, std::slice::from_ref(&context.cluster)).await?;
-    context.none_failed(&failures)?;
-    clusters.into_iter().find_map(|cluster| cluster.cluster_arn).ok_or_else(|| Failure::incomplete("cluster"))
-}
-
-async fn all(context: &Context) -> Result<Vec<DaemonSummary>, Failure> {
-    let cluster_arn = cluster_arn(context).await?;
-    pages::all(async |next_token| {
-        let request = ListDaemonsRequest { cluster_arn: Some(cluster_arn.clone()), next_token, ..Default::default() };
-        let page = context.client.ask(Kind::Read, request).await?;
-        Ok((page.daemon_summaries_list, page.next_token))
-    })
-    .await
-}
-
-async fn arn_of(context: &Context, daemon: &str) -> Result<String, Failure> {
-    if is_arn(daemon) {
-        return Ok(daemon.to_owned());
-    }
-    let mut arns = all(context).await?.into_iter().filter_map(|summary| summary.daemon_arn);
-    arns.find(|arn| name_of(arn) == daemon).ok_or_else(|| Failure::Missing {
-        noun: "daemon".to_owned(),
-        name: format!("{daemon} in cluster {}", name_of(&context.cluster)),
-    })
-}
-
-/// Whether the context's cluster has a daemon of this name.
-pub(super) async fn exists(context: &Context, name: &str) -> Result<bool, Failure> {
-    match arn_of(context, name).await {
-        Err(Failure::Missing { .. }) => Ok(false),
-        result => result.map(|_| true),
     }
 }

@@ -13,6 +13,7 @@ use drydock_proto::ecs::{
 };
 use serde::Serialize;
 
+use crate::shared::lookups::daemons;
 use crate::task;
 
 /// A daemon with its latest deployment, and the revision that new instances get.
@@ -95,7 +96,7 @@ pub(super) async fn tasks(
 }
 
 pub(super) async fn list(context: &Context) -> Result<(), Failure> {
-    let daemons = super::all(context).await?;
+    let daemons = daemons(context).await?;
     if context.screen.format != Format::Table {
         return context.screen.document(&ListDaemonsResponse { daemon_summaries_list: daemons, next_token: None });
     }

@@ -11,8 +11,7 @@ use drydock_client::control;
 use drydock_client::event_stream::{DetailType, Events, Next};
 use drydock_client::failure::Failure;
 use drydock_client::output::reminder::Reminder;
-use drydock_client::output::words;
-use drydock_client::output::words::{millis, name_of, short_id};
+use drydock_client::output::words::{self, millis, name_of, short_id};
 use drydock_explain::failure::in_short;
 use drydock_model::awslogs::SERVICE_CONNECT_CONTAINER;
 use drydock_model::local::RUN_GROUP_PREFIX;
@@ -27,10 +26,10 @@ use tokio::sync::{mpsc, watch};
 use tokio_stream::wrappers::ReceiverStream;
 
 use super::prefixes::{Prefixes, Style};
-use super::reading::{RECONNECT_PATIENCE, Reading};
 use super::selection::{self, Source, Target};
 use super::{Arguments, LINES_MAX, left_out};
-use crate::places;
+use crate::shared::log_reading::{RECONNECT_PATIENCE, Reading};
+use crate::shared::places;
 
 /// Tasks whose existing lines are fetched at a time.
 const TASKS_AT_ONCE: usize = 8;

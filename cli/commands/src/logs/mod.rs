@@ -2,29 +2,26 @@
 
 mod merged;
 mod prefixes;
-mod reading;
 mod selection;
-
-use std::time::Duration;
 
 use clap::Args;
 use drydock_client::context::Context;
 use drydock_client::failure::Failure;
 use drydock_client::locate::Subject;
-use drydock_client::output::words::{name_of, now};
-use drydock_client::{flags, ids, output};
+use drydock_client::output::words::name_of;
+use drydock_client::{ids, output};
 use drydock_proto::control::{GetLogsRequest, LogLine};
-pub use merged::follow_all;
 use prost_types::Timestamp;
-use reading::Reading;
-use selection::Target;
 
-use super::places;
+use self::selection::Target;
+use crate::shared::inputs::since;
+use crate::shared::log_reading::Reading;
+use crate::shared::places;
+
+pub use merged::follow_all;
 
 /// Lines that come at most of what is there already: of more the oldest are left out.
 const LINES_MAX: usize = 50_000;
-/// For so long the last words of a container are waited for that failed.
-const LAST_WORDS_MAX: Duration = Duration::from_secs(3);
 
 /// Arguments of the command.
 #[derive(Debug, Default, Args)]
@@ -57,15 +54,6 @@ pub struct Arguments {
     /// Prefixes each line with its timestamp.
     #[arg(long)]
     timestamps: bool,
-}
-
-/// Reads how long ago, or a moment.
-pub(super) fn since(text: &str) -> Result<Timestamp, String> {
-    if let Ok(ago) = flags::duration(text) {
-        return Ok(Timestamp { seconds: now() - i64::try_from(ago.as_secs()).unwrap_or_default(), nanos: 0 });
-    }
-    let wrong = || "write how long ago (90s, 10m, 2h, 1d), or a moment (2026-01-23T17:57:58Z)".to_owned();
-    text.parse().map_err(|_| wrong())
 }
 
 impl Arguments {
@@ -187,25 +175,4 @@ async fn one(context: &Context, arguments: &Arguments, task: &str) -> Result<(),
 
 fn left_out() -> String {
     format!("note: only the newest {LINES_MAX} lines come; --follow has all of a task, --since those of a time")
-}
-
-/// The last lines of a container, as far as they come soon: nothing where they can't be had.
-pub async fn last_words(context: &Context, task: &str, container: &str, lines: u32) -> Vec<LogLine> {
-    let request = GetLogsRequest {
-        cluster: context.cluster.clone(),
-        task: task.to_owned(),
-        container: container.to_owned(),
-        follow: false,
-        tail: Some(lines),
-        since: None,
-    };
-    let mut found = Vec::new();
-    let mut reading = Reading::new(context, request);
-    let reads = reading.run(async |line| {
-        found.push(line);
-        Ok(())
-    });
-    // What has come by then is told; why there is no more isn't.
-    let _ = tokio::time::timeout(LAST_WORDS_MAX, reads).await;
-    found
 }

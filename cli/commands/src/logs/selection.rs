@@ -14,9 +14,9 @@ use drydock_proto::control::{LocateRequest, Location, TaskStateChange};
 use drydock_proto::ecs::{Container, DesiredStatus, ListTaskDefinitionFamiliesRequest, ListTasksRequest, Task};
 use prost_types::Timestamp;
 
-use crate::functions::GROUP_PREFIX as FUNCTION_PREFIX;
-use crate::status::unless_deleted;
-use crate::{daemon, database, functions, places};
+use crate::shared::functions::{self, GROUP_PREFIX as FUNCTION_PREFIX};
+use crate::shared::places::{self, unless_deleted};
+use crate::shared::{databases, lookups};
 
 /// A task whose log can be read.
 #[derive(Debug, Clone, Default)]
@@ -65,7 +65,7 @@ impl Source {
 
     /// The name of its service, daemon, function or database, or else its family.
     pub(super) fn name(&self) -> &str {
-        match self.group.strip_prefix("service:").or(self.group.strip_prefix(daemon::GROUP_PREFIX)) {
+        match self.group.strip_prefix("service:").or(self.group.strip_prefix(lookups::DAEMON_GROUP_PREFIX)) {
             Some(owner) => owner,
             None if self.is_managed() => self.group.rsplit([':', '/']).next().unwrap_or(&self.group),
             None if self.group.starts_with(RUN_GROUP_PREFIX) => &self.group,
@@ -177,13 +177,15 @@ async fn of_kind(context: &Context, kind: &str, name: &str) -> Result<Vec<Target
     let target = match kind {
         "service" => return services(context, name).await,
         "run" if !services(context, name).await?.is_empty() => Some(Target::Group(format!("{RUN_GROUP_PREFIX}{name}"))),
-        "daemon" if is_daemon(context, name).await? => Some(Target::Group(format!("{}{name}", daemon::GROUP_PREFIX))),
+        "daemon" if is_daemon(context, name).await? => {
+            Some(Target::Group(format!("{}{name}", lookups::DAEMON_GROUP_PREFIX)))
+        }
         "family" if is_family(context, name).await? => Some(Target::Family(name.to_owned())),
         "function" if functions::all(context).await?.iter().any(|function| function.name == name) => {
             Some(Target::Managed(format!("{FUNCTION_PREFIX}{name}")))
         }
         "database" => {
-            let servers = database::servers(context).await?;
+            let servers = databases::servers(context).await?;
             let Some(server) = servers.iter().find(|server| server.name == name) else { return Ok(Vec::new()) };
             if server.task.is_empty() {
                 return Err(Failure::Other(format!("{name} has no log: its status is {}", server.status)));
@@ -231,7 +233,7 @@ async fn is_family(context: &Context, name: &str) -> Result<bool, Failure> {
 
 async fn is_daemon(context: &Context, name: &str) -> Result<bool, Failure> {
     for place in places::clusters(context).await? {
-        if daemon::exists(&places::enter(context, &place)?, name).await? {
+        if lookups::has_daemon(&places::enter(context, &place)?, name).await? {
             return Ok(true);
         }
     }

@@ -10,15 +10,16 @@ use drydock_client::output::reminder::waiting_for;
 use drydock_client::output::words::{family_of, name_of};
 use drydock_client::output::{Format, print};
 use drydock_client::pages;
-use drydock_model::local;
-use drydock_model::published;
+use drydock_model::{local, published};
 use drydock_proto::control::{ListLocalProjectsRequest, ListenerPlace, LocalProject, Location};
 use drydock_proto::ecs::{DesiredStatus, ListServicesRequest, ListTasksRequest, Service, Task};
-use rows::Row;
 
-use super::distributions::{self, Distribution};
-use super::status::unless_deleted;
-use super::{daemon, database, edge, functions, places, service_traffic, task, task_definition};
+use self::rows::Row;
+use crate::service::traffic;
+use crate::shared::distributions::{self, Distribution};
+use crate::shared::places::{self, unless_deleted};
+use crate::shared::{databases, functions, lookups};
+use crate::task;
 
 /// The tasks of a cluster that are searched for standalone tasks. A note says if there are more.
 const TASKS_MAX: usize = 2_000;
@@ -98,13 +99,13 @@ impl Details {
     pub(super) async fn read(context: &Context) -> Self {
         let projects = context.client.ask(Kind::Read, ListLocalProjectsRequest {}).await;
         Self {
-            listeners: optional(context, "the ports of listeners", edge::places(context).await),
+            listeners: optional(context, "the ports of listeners", lookups::listener_places(context).await),
             projects: optional(context, "local overrides", projects).projects,
         }
     }
 
     pub(super) async fn service_row(&self, context: &Context, place: &Location, service: &Service) -> Row {
-        let routes = service_traffic::routes_to(context, service, &self.listeners).await;
+        let routes = traffic::routes_to(context, service, &self.listeners).await;
         let mut urls = Vec::new();
         for route in optional(context, &format!("the URLs of {}", service.service_name()), routes) {
             if !urls.contains(&route.address) {
@@ -132,7 +133,7 @@ impl Details {
         for task in tasks.iter().filter(|task| !task.group().starts_with("service:")) {
             let definition = task.task_definition_arn();
             let lender = local::service_of_group(task.group());
-            let (kind, name, local_overrides) = match task.group().strip_prefix(daemon::GROUP_PREFIX) {
+            let (kind, name, local_overrides) = match task.group().strip_prefix(lookups::DAEMON_GROUP_PREFIX) {
                 Some(name) => ("daemon", name, Vec::new()),
                 None => {
                     let name = if lender.is_some() { task.group() } else { family_of(definition) };
@@ -164,7 +165,7 @@ impl Details {
         let Some(arn) = service.task_definition.clone().or(of_task_set).filter(|_| !self.projects.is_empty()) else {
             return service;
         };
-        let definition = optional(context, "local counts", task_definition::found(context, arn).await);
+        let definition = optional(context, "local counts", lookups::found(context, arn).await);
         let count = local::Count::of(
             &self.projects,
             &definition,
@@ -183,7 +184,7 @@ impl Details {
         if owners.is_empty() || definition_arn.is_empty() {
             return Vec::new();
         }
-        let definition = task_definition::found(context, definition_arn.to_owned()).await;
+        let definition = lookups::found(context, definition_arn.to_owned()).await;
         let definition = optional(context, &format!("the overrides of {}", name_of(definition_arn)), definition);
         let changes = local::overrides(owners.iter().flat_map(|project| &project.rules), &definition, service);
         let kinds = [
@@ -199,7 +200,7 @@ impl Details {
     }
 
     async fn database_rows(&self, context: &Context) -> Result<Vec<Row>, Failure> {
-        let row = |database: database::Database| {
+        let row = |database: databases::Database| {
             let (kind, urls) = if database.is_search_domain() {
                 ("search", published::frontend_urls(&database.arn, &[], &self.listeners))
             } else {
@@ -208,7 +209,7 @@ impl Details {
             };
             Row { name: database.name, kind, state: database.status, region: database.region, urls, ..Row::default() }
         };
-        Ok(database::servers(context).await?.into_iter().map(row).collect())
+        Ok(databases::servers(context).await?.into_iter().map(row).collect())
     }
 
     async fn function_rows(&self, context: &Context) -> Result<Vec<Row>, Failure> {

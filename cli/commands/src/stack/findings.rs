@@ -3,13 +3,13 @@
 use std::convert::Infallible;
 use std::time::Duration;
 
-use drydock_client::findings::painted;
-use drydock_stacks::templates::source::Wanted;
 use drydock_client::context::Context;
 use drydock_client::failure::Failure;
+use drydock_client::findings::painted;
 use drydock_client::output::{print, secrets};
 use drydock_explain::findings::{Detail, counts, lines};
 use drydock_proto::control::{CheckRequest, Finding, Verdict};
+use drydock_stacks::templates::source::Wanted;
 
 use crate::findings::Gate;
 

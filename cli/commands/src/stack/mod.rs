@@ -8,14 +8,13 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use clap::Subcommand;
-use drydock_client::client::{Kind, client_token};
+use drydock_client::client::Kind;
 use drydock_client::context::Context;
 use drydock_client::failure::Failure;
 use drydock_client::output::Table;
 use drydock_client::output::reminder::Reminder;
 use drydock_client::{flags, tables};
 use drydock_kit::resources::{items, text};
-use drydock_model::reasons::missing_stack;
 use drydock_stacks::templates::progress::{self, EventLines};
 use drydock_stacks::templates::source::{Wanted, validate};
 use drydock_stacks::templates::{SERVICE, begin, call, changes, delete, diff, execute, find};
@@ -23,7 +22,6 @@ use serde_json::{Value, json};
 use source::Source;
 
 use crate::findings::Gate;
-
 
 /// The verbs of the command.
 #[derive(Debug, Subcommand)]
@@ -130,12 +128,6 @@ fn timed_out(stack: &str) -> Failure {
         "timed out while waiting for the stack {stack}. `drydock stack events {stack}` shows its progress"
     ))
 }
-
-
-
-
-
-
 
 #[allow(clippy::option_option, reason = "the flag with its optional value")]
 async fn deploy(wanted: &Wanted, rehearse: Option<Option<&PathBuf>>, no_rollback: bool) -> Result<(), Failure> {

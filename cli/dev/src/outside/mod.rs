@@ -1,12 +1,10 @@
 //! Gives the cluster a project's policy for other machines, and tells the user what is held, which outside hosts are configured, and
 //! where the user's credentials are used.
 
-
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use drydock_stacks::docker_settings;
 use drydock_client::client::Kind;
 use drydock_client::failure::Failure;
 use drydock_explain::findings::printable;
@@ -15,6 +13,7 @@ use drydock_model::aws_hosts;
 use drydock_proto::control::{
     DescribeOutsideRequest, DescribeOutsideResponse, OutsideMention, PutOutsidePolicyRequest, RegistryLogin,
 };
+use drydock_stacks::docker_settings;
 
 use super::session::Session;
 

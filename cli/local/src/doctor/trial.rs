@@ -7,10 +7,11 @@ use drydock_client::client::Kind;
 use drydock_client::context::Context;
 use drydock_client::failure::Failure;
 use drydock_client::pages;
-use drydock_commands::{check, open, stack};
+use drydock_commands::service::open;
 use drydock_model::cidr::Cidr;
 use drydock_node_agent::runtime::docker::free_range;
 use drydock_proto::control::{CheckRequest, Finding, Verdict};
+use drydock_stacks::templates;
 use drydock_tls::plain_http;
 use http::Uri;
 use serde_json::json;
@@ -53,7 +54,7 @@ async fn template(docker: &Docker) -> Result<String, Problem> {
 pub(super) async fn task(context: &Context, docker: &Docker, image: &str) -> Result<(String, ()), Problem> {
     let parameters = json!([{ "ParameterKey": "Image", "ParameterValue": image }]);
     let request = json!({ "StackName": "doctor", "TemplateBody": template(docker).await?, "Parameters": parameters });
-    let creation = stack::call(context, Kind::Once, "CreateStack", &request).await;
+    let creation = templates::call(context, Kind::Once, "CreateStack", &request).await;
     creation.map_err(|failure| Problem::new(failure, "Make sure that the image has this program's version."))?;
     let runs = async || {
         let services = pages::services(&context.client, &context.cluster, &[SERVICE.to_owned()]).await;
@@ -107,7 +108,7 @@ async fn retry<T>(
 }
 
 async fn findings(context: &Context) -> Result<Vec<Finding>, Failure> {
-    Ok(check::ask(&context.client, CheckRequest::default()).await?.findings)
+    Ok(drydock_client::findings::ask(&context.client, CheckRequest::default()).await?.findings)
 }
 
 fn describe(finding: &Finding) -> String {

@@ -14,8 +14,8 @@ use drydock_client::output::live::Progress;
 use drydock_client::output::reminder::Reminder;
 use drydock_client::output::words::{name_of, number, short_id};
 use drydock_client::pages;
-use drydock_commands::service::{event_for_people, event_line};
-use drydock_commands::{task, task_definition, wait};
+use drydock_commands::shared::wait::{self, event_for_people, event_line};
+use drydock_commands::{task, task_definition};
 use drydock_node_agent::runtime::docker::location::Location;
 use drydock_node_agent::runtime::docker::user;
 use drydock_proto::ecs::{

@@ -7,7 +7,7 @@ use drydock_client::client::Kind;
 use drydock_client::context::Context;
 use drydock_client::failure::Failure;
 use drydock_client::output::reminder::Reminder;
-use drydock_commands::open;
+use drydock_commands::service::open;
 use drydock_proto::ecs;
 use drydock_proto::elasticloadbalancingv2::{
     CreateListenerInput, CreateLoadBalancerInput, CreateTargetGroupInput, DescribeTargetHealthInput,

@@ -5,10 +5,10 @@ use std::io::Read as _;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
-use drydock_stacks::templates::source::wrong;
 use drydock_client::failure::Failure;
 use drydock_cloudformation::TEMPLATE_BYTES_MAX;
 use drydock_model::text_file;
+use drydock_stacks::templates::source::wrong;
 
 /// Entries of the folder. A larger folder is refused, because it was probably given by mistake.
 const ENTRIES_MAX: usize = 200;

@@ -1,6 +1,6 @@
 //! The verbs of `drydock service` for Express services, whose load balancer, scaling and task definition ECS manages.
 
-pub mod flags;
+pub(crate) mod flags;
 
 use std::time::Duration;
 
@@ -14,12 +14,15 @@ use drydock_proto::ecs::{
     ExpressGatewayContainer, ExpressGatewayServiceConfiguration, ExpressGatewayServiceNetworkConfiguration,
     ExpressGatewayServiceScalingMetric, ResourceManagementType, Service, UpdateExpressGatewayServiceRequest,
 };
-use flags::ExpressFlags;
 use serde::Serialize;
 
-use super::probe::Probe;
-use super::service::{Wait, service_line, started_deploying, waited};
-use super::{explain, open, roles, run, wait};
+use self::flags::ExpressFlags;
+use crate::roles;
+use crate::service::open;
+use crate::service::probe::Probe;
+use crate::shared::lines::{service_line, started_deploying};
+use crate::shared::wait::{self, Wait, waited};
+use crate::shared::{explain, lookups};
 
 /// The API's default is `/ping`, which few images serve.
 const HEALTH_CHECK_PATH: &str = "/";
@@ -72,7 +75,7 @@ pub(super) async fn create(
     };
     let response = context.client.ask(Kind::Once, request).await?;
     let name = response.service.as_ref().ok_or_else(|| Failure::incomplete("service"))?.service_name();
-    let service = run::find_service(context, name).await?;
+    let service = lookups::find_service(context, name).await?;
     let service = match Box::pin(first_deployment(context, &service, options)).await {
         Err(Failure::Wait(cause)) => return Err(Failure::Wait(with_advice(context, &service, cause).await)),
         result => result?,
@@ -141,7 +144,7 @@ pub(super) async fn deploy(
     options: Wait,
     probe: Option<Probe>,
 ) -> Result<(), Failure> {
-    let service = run::find_service(context, name).await?;
+    let service = lookups::find_service(context, name).await?;
     if !is_express(&service) {
         return Err(Failure::Usage(format!(
             "{name} isn't an Express service: deploy it with --task-definition, --file or --images"
@@ -164,7 +167,7 @@ pub(super) async fn deploy(
     let Some(probe) = probe else { return Box::pin(update(context, name, request, options, "deployed")).await };
     let start = async {
         context.client.ask(Kind::Once, request).await?;
-        run::find_service(context, name).await
+        lookups::find_service(context, name).await
     };
     Box::pin(probe.around(context, Box::pin(start), options)).await
 }
@@ -178,7 +181,7 @@ pub(super) async fn update(
     done: &str,
 ) -> Result<(), Failure> {
     let response = context.client.ask(Kind::Once, request).await?;
-    let service = run::find_service(context, name).await?;
+    let service = lookups::find_service(context, name).await?;
     if !options.wait {
         return context.screen.answer_line(&response, || started_deploying(context, name, Some(&service)));
     }
@@ -188,7 +191,7 @@ pub(super) async fn update(
 
 /// The ARN of the service, if it is an Express service. The ordinary operation reports a service that is missing or can't be read.
 pub(super) async fn arn_of(context: &Context, name: &str) -> Result<Option<String>, Failure> {
-    match run::find_service(context, name).await {
+    match lookups::find_service(context, name).await {
         Ok(service) => Ok(Some(service).filter(is_express).and_then(|service| service.service_arn)),
         Err(failure) if failure.exit_code() == EXIT_REFUSED => Ok(None),
         Err(failure) => Err(failure),

@@ -14,21 +14,21 @@ use drydock_services::lambda_api::{
 };
 use futures_util::future::try_join_all;
 
-use super::status;
+use super::places;
 
 /// The group of a function's tasks is this text and the function's name.
-pub(super) const GROUP_PREFIX: &str = "function:";
+pub(crate) const GROUP_PREFIX: &str = "function:";
 
-pub(super) struct Function {
-    pub(super) name: String,
-    pub(super) region: String,
+pub(crate) struct Function {
+    pub(crate) name: String,
+    pub(crate) region: String,
     client: Client,
 }
 
 /// The functions of `--region`, or else of all regions.
-pub(super) async fn all(context: &Context) -> Result<Vec<Function>, Failure> {
+pub(crate) async fn all(context: &Context) -> Result<Vec<Function>, Failure> {
     let control_plane = control::status(context).await?;
-    let mut regions = BTreeSet::from_iter(status::regions(context, &control_plane));
+    let mut regions = BTreeSet::from_iter(places::regions(context, &control_plane));
     // The controllers name only the regions that have clusters, and a function needs no cluster.
     if context.client.region().is_none() {
         let names = REGIONS.iter().map(|region| region.name.to_owned());
@@ -51,12 +51,12 @@ async fn in_region(context: &Context, region: &str) -> Result<Vec<Function>, Fai
 
 impl Function {
     /// As on AWS, the list of functions lacks their states.
-    pub(super) async fn state(&self) -> Result<String, Failure> {
+    pub(crate) async fn state(&self) -> Result<String, Failure> {
         let request = GetFunctionConfigurationRequest { function_name: Some(self.name.clone()), ..Default::default() };
         Ok(spelling::<State>(self.client.ask(Kind::Read, request).await?.state).to_lowercase())
     }
 
-    pub(super) async fn urls(&self) -> Result<Vec<String>, Failure> {
+    pub(crate) async fn urls(&self) -> Result<Vec<String>, Failure> {
         let request = ListFunctionUrlConfigsRequest { function_name: Some(self.name.clone()), ..Default::default() };
         let configurations = self.client.ask(Kind::Read, request).await?.function_url_configs;
         Ok(configurations.into_iter().filter_map(|configuration| configuration.function_url).collect())

@@ -17,7 +17,7 @@ const BREAKS_MAX: u32 = 20;
 /// Wait before a broken stream is opened again.
 const REOPEN_PAUSE: Duration = Duration::from_millis(500);
 /// For this long a controller is looked for that can open the stream.
-pub(super) const RECONNECT_PATIENCE: Duration = Duration::from_secs(60);
+pub(crate) const RECONNECT_PATIENCE: Duration = Duration::from_secs(60);
 /// The longest wait before the log of a running task is opened again.
 const REOPEN_PAUSE_MAX: Duration = Duration::from_secs(5);
 /// The wait between the end of a stream and the question whether its task has stopped.
@@ -25,7 +25,7 @@ const REPORT_DELAY: Duration = Duration::from_millis(200);
 
 /// A task's output as it is read.
 #[derive(Debug)]
-pub(super) struct Reading {
+pub(crate) struct Reading {
     client: Client,
     request: GetLogsRequest,
     seen: Seen,
@@ -33,7 +33,7 @@ pub(super) struct Reading {
 }
 
 impl Reading {
-    pub(super) fn new(context: &Context, request: GetLogsRequest) -> Self {
+    pub(crate) fn new(context: &Context, request: GetLogsRequest) -> Self {
         Self { client: context.client.clone(), request, seen: Seen::default(), created_at: SystemTime::now() }
     }
 
@@ -41,7 +41,7 @@ impl Reading {
     ///
     /// # Errors
     /// The log can't be read, no controller can be reached for a minute, or `take` fails.
-    pub(super) async fn follow_to_end(
+    pub(crate) async fn follow_to_end(
         &mut self,
         mut take: impl FnMut(LogLine) -> Result<(), Failure>,
     ) -> Result<Option<Task>, Failure> {
@@ -84,7 +84,7 @@ impl Reading {
     ///
     /// # Errors
     /// Refused, the stream breaks again and again, or what takes the lines fails.
-    pub(super) async fn run(
+    pub(crate) async fn run(
         &mut self,
         mut take: impl AsyncFnMut(LogLine) -> Result<(), Failure>,
     ) -> Result<(), Failure> {

@@ -1,35 +1,43 @@
 //! `drydock service`.
 
-use std::path::PathBuf;
-use std::time::Duration;
+pub mod calls;
+pub mod create;
+pub mod deploy;
+pub mod description;
+mod express;
+mod images;
+pub mod open;
+mod probe;
+pub mod revisions;
+pub mod rollback;
+pub mod traffic;
 
-use clap::{Args, Subcommand};
-use drydock_client::client::{Kind, client_token};
+use std::path::PathBuf;
+
+use clap::Subcommand;
+use drydock_client::client::Kind;
 use drydock_client::context::Context;
 use drydock_client::failure::Failure;
-use drydock_client::load::request::SERVICE;
-use drydock_client::load::{Loaded, Rules, Source, load};
-use drydock_client::locate::Subject;
-use drydock_client::output::live::Progress;
-use drydock_client::output::words::{age, clock, name_of, now, number, spelling, text};
-use drydock_client::output::{Format, Room, Table};
+use drydock_client::locate::{self, Subject};
+use drydock_client::output::Format;
+use drydock_client::output::words::name_of;
+use drydock_client::pages;
 use drydock_client::service_flags::UpdateFlags;
-use drydock_client::{flags, locate, pages};
-use drydock_explain::fit;
-use drydock_explain::service::goes_on;
 use drydock_model::requests::services as rules;
 use drydock_proto::control::LocateRequest;
 use drydock_proto::ecs::{
-    CreateServiceRequest, DeleteServiceRequest, DeploymentRolloutState, DescribeServicesResponse, ListServicesRequest,
-    ListServicesResponse, Service, ServiceEvent, ServiceVolumeConfigurationList, UpdateServiceRequest,
-    UpdateServiceResponse,
+    DeleteServiceRequest, DescribeServicesResponse, ListServicesRequest, ListServicesResponse, ServiceEvent,
+    ServiceVolumeConfigurationList, UpdateServiceRequest,
 };
 
-use super::volume_flags::VolumeFlags;
-use super::{
-    explain, express, interrupt, open, rollback, service_create, service_deploy, service_description,
-    service_revisions, service_traffic, timeline, wait,
-};
+use self::calls::{from_file, update};
+use self::description::table;
+use crate::shared::explain;
+use crate::shared::inputs::placed;
+use crate::shared::lines::service_line;
+use crate::shared::wait::{Wait, event_for_people, event_line};
+use crate::timeline;
+use crate::volume_flags::VolumeFlags;
 
 /// Verbs of the noun.
 #[derive(Debug, Subcommand)]
@@ -37,7 +45,7 @@ pub enum Verb {
     /// Creates a service, from flags, a file, or both.
     ///
     /// With --image, creates an Express service with a load balancer, scaling and logs, waits until it is healthy, and prints its URL.
-    Create(Box<service_create::Arguments>),
+    Create(Box<create::Arguments>),
     /// Changes a service. A new task definition, network or --force-new-deployment starts a deployment.
     Update {
         /// Name or ARN.
@@ -57,7 +65,7 @@ pub enum Verb {
         wait: Wait,
     },
     /// Deploys a registered task definition, or registers and deploys a file. Without either, redeploys the current task definition.
-    Deploy(Box<service_deploy::Arguments>),
+    Deploy(Box<deploy::Arguments>),
     /// Rolls back to the last successful service revision, or to the given task definition.
     Rollback {
         /// Name or ARN.
@@ -157,27 +165,13 @@ impl Verb {
     }
 }
 
-/// Whether and how to wait for a deployment.
-#[derive(Debug, Clone, Copy, Args)]
-pub struct Wait {
-    /// Waits until the deployment is COMPLETED. Exits with code 4 if the deployment fails or the wait times out.
-    #[arg(long)]
-    pub wait: bool,
-    /// The maximum time to wait.
-    #[arg(long, default_value = "10m", value_parser = flags::duration, requires = "wait")]
-    pub timeout: Duration,
-    /// How to show progress.
-    #[arg(long, value_enum, default_value_t, requires = "wait")]
-    pub progress: Progress,
-}
-
 /// Runs the verb.
 ///
 /// # Errors
 /// A wrong file, those of the calls, an answer with failures, or a wait that ends badly.
 pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
     match verb {
-        Verb::Create(arguments) => Box::pin(service_create::run(context, *arguments)).await,
+        Verb::Create(arguments) => Box::pin(create::run(context, *arguments)).await,
         Verb::Update { service, file, flags, volume, wait } => {
             let (mut request, source) = from_file::<UpdateServiceRequest>(context, file.as_deref())?;
             flags.merge(service, &mut request);
@@ -188,7 +182,7 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
             let rules = |request: &_| rules::update_service(request).err().map(|error| error.message);
             update(context, request, wait, "updated").await.map_err(|failure| placed(failure, source.as_ref(), rules))
         }
-        Verb::Deploy(arguments) => Box::pin(service_deploy::run(context, *arguments)).await,
+        Verb::Deploy(arguments) => Box::pin(deploy::run(context, *arguments)).await,
         Verb::Rollback { service, to, wait } => rollback::run(context, service, to, wait).await,
         Verb::Scale { service, count, wait } => {
             let request = UpdateServiceRequest {
@@ -204,7 +198,7 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
         Verb::Describe { services } => {
             let (services, failures) = pages::services(&context.client, &context.cluster, &services).await?;
             let answer = DescribeServicesResponse { services, failures };
-            service_description::show(context, &answer).await?;
+            description::show(context, &answer).await?;
             context.none_failed(&answer.failures)
         }
         Verb::Explain { service } => explain::service(context, service).await,
@@ -220,112 +214,10 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
                 .answer_line(&answer, || service_line("deleted", answer.service.as_ref(), context.screen.room()))
         }
         Verb::Events { service, tail } => events(context, service, tail).await,
-        Verb::Revisions { service } => service_revisions::run(context, &service).await,
-        Verb::Traffic { service } => service_traffic::run(context, &service).await,
+        Verb::Revisions { service } => revisions::run(context, &service).await,
+        Verb::Traffic { service } => traffic::run(context, &service).await,
         Verb::Timeline(arguments) => timeline::run(context, arguments).await,
     }
-}
-
-pub(super) fn from_file<T: serde::de::DeserializeOwned + Default>(
-    context: &Context,
-    file: Option<&std::path::Path>,
-) -> Result<(T, Option<Source>), Failure> {
-    let Some(file) = file else { return Ok((T::default(), None)) };
-    let Loaded { request, notes, source } = load(file, SERVICE)?;
-    notes.iter().for_each(|note| context.screen.note(&format!("note: {note}")));
-    Ok((request, Some(source)))
-}
-
-/// With the place in the file, where it is about a value of one.
-pub(super) fn placed<T: serde::de::DeserializeOwned>(
-    failure: Failure,
-    source: Option<&Source>,
-    rules: Rules<T>,
-) -> Failure {
-    match source {
-        Some(source) => failure.placed(source, rules),
-        None => failure,
-    }
-}
-
-/// What was done, and how the service stands: in fewer words where a line of the terminal has no room for all.
-#[must_use]
-pub fn service_line(done: &str, service: Option<&Service>, room: Room) -> String {
-    let Some(service) = service else { return done.to_owned() };
-    // One that somebody deploys by task sets has none of its own.
-    let definition = service.task_definition.as_deref().map(name_of).filter(|name| !name.is_empty());
-    let (name, running, desired) = (service.service_name(), service.running_count(), service.desired_count());
-    let line = format!(
-        "{done} service {name}: {}, {desired} desired, {running} running{}",
-        text(service.status.as_deref()),
-        definition.map(|name| format!(", {name}")).unwrap_or_default(),
-    );
-    match room {
-        Room::Columns(columns) if line.chars().count() > columns => {
-            format!("{done} {name}: {running} of {desired} tasks running")
-        }
-        _ => line,
-    }
-}
-
-/// Creates a service; with `wait` until its deployment ends.
-///
-/// # Errors
-/// Those of the call and of the wait.
-pub async fn create(context: &Context, mut request: CreateServiceRequest, wait: Wait) -> Result<(), Failure> {
-    if request.client_token.is_none() {
-        request.client_token = Some(client_token()?);
-    }
-    let cluster = request.cluster.clone();
-    let answer = context.client.ask(Kind::Idempotent, request).await?;
-    let service = answer.service.clone();
-    if !wait.wait {
-        return context
-            .screen
-            .answer_line(&answer, || service_line("created", service.as_ref(), context.screen.room()));
-    }
-    let context = Context { cluster: cluster.unwrap_or_default(), ..context.clone() };
-    let service = waited(&context, &service.unwrap_or_default(), wait).await?;
-    let answer = UpdateServiceResponse { service: Some(service) };
-    context.screen.answer_line(&answer, || service_line("created", answer.service.as_ref(), context.screen.room()))
-}
-
-/// Changes a service; with `wait` until its deployment ends.
-///
-/// # Errors
-/// Those of the call and of the wait.
-pub async fn update(context: &Context, request: UpdateServiceRequest, wait: Wait, done: &str) -> Result<(), Failure> {
-    let forces = request.force_new_deployment == Some(true);
-    let kind = if forces { Kind::Once } else { Kind::Idempotent };
-    let cluster = request.cluster.clone();
-    let scales = request.desired_count.is_some();
-    let mut answer = context.client.ask(kind, request).await?;
-    if let Some(service) = answer.service.as_ref().filter(|service| scales && express::is_express(service)) {
-        express::note_scaling(context, service);
-    }
-    if wait.wait {
-        let context = Context { cluster: cluster.unwrap_or_default(), ..context.clone() };
-        let service = answer.service.take().unwrap_or_default();
-        answer.service = Some(waited(&context, &service, wait).await?);
-    }
-    context.screen.answer_line(&answer, || service_line(done, answer.service.as_ref(), context.screen.room()))
-}
-
-/// The service once its deployment has ended.
-///
-/// # Errors
-/// Those of the wait, or somebody interrupts it.
-pub(super) async fn waited(context: &Context, service: &Service, wait: Wait) -> Result<Service, Failure> {
-    let ended = Box::pin(wait::service(context, service, wait));
-    interrupt::unless(context, ended, || goes_on(service)).await
-}
-
-/// The service's counts are still those of the old tasks, and would look like a success.
-pub(super) fn started_deploying(context: &Context, name: &str, service: Option<&Service>) -> String {
-    let definition = service.map_or("", |service| name_of(service.task_definition()));
-    context.typed(&format!(
-        "started deploying {definition} to service {name}; `drydock service explain {name}` shows the progress"
-    ))
 }
 
 async fn list(context: &Context, text: &str) -> Result<(), Failure> {
@@ -346,46 +238,6 @@ async fn list(context: &Context, text: &str) -> Result<(), Failure> {
     context.screen.answer(&answer, || table(&services))
 }
 
-fn rollout(service: &Service) -> String {
-    let primary = service.deployments.iter().find(|d| d.status.as_deref() == Some("PRIMARY"));
-    primary.map(|d| spelling::<DeploymentRolloutState>(d.rollout_state)).unwrap_or_default()
-}
-
-/// Services for people.
-#[must_use]
-pub fn table(services: &[Service]) -> Table {
-    let heading = ["SERVICE", "STATUS", "DESIRED", "RUNNING", "PENDING", "TASK DEFINITION", "ROLLOUT", "AGE"];
-    let mut table = Table::new(&heading).spare(&["AGE", "STATUS", "PENDING", "TASK DEFINITION", "ROLLOUT"]);
-    let now = now();
-    for service in services {
-        table.row([
-            text(service.service_name.as_deref()),
-            text(service.status.as_deref()),
-            number(service.desired_count),
-            number(service.running_count),
-            number(service.pending_count),
-            name_of(service.task_definition.as_deref().unwrap_or_default()).to_owned(),
-            rollout(service),
-            age(now, service.created_at.as_ref()),
-        ]);
-    }
-    table
-}
-
-/// An event of a service on one line.
-#[must_use]
-pub fn event_line(event: &ServiceEvent) -> String {
-    format!("{}  {}", clock(event.created_at.as_ref()), text(event.message.as_deref()))
-}
-
-/// The same for a terminal, for whoever knows the service: with ids as short as in tables, and no more than a few of them.
-#[must_use]
-pub fn event_for_people(event: &ServiceEvent) -> String {
-    let time = clock(event.created_at.as_ref());
-    let time = time.split('.').next().unwrap_or_default();
-    format!("{time}  {}", fit::event(fit::without_service(event.message())))
-}
-
 async fn events(context: &Context, service: String, tail: Option<usize>) -> Result<(), Failure> {
     let (services, failures) =
         pages::services(&context.client, &context.cluster, std::slice::from_ref(&service)).await?;
@@ -400,5 +252,5 @@ async fn events(context: &Context, service: String, tail: Option<usize>) -> Resu
     let line = if context.screen.is_for_people() { event_for_people } else { event_line };
     events.iter().try_for_each(|event| context.screen.line(&line(event)))?;
     // ECS has no event for a task that ends by itself.
-    super::explain::last_failure(context, &service, |_| true).await
+    explain::last_failure(context, &service, |_| true).await
 }

@@ -11,8 +11,10 @@ use drydock_model::requests::clusters::DEFAULT_CLUSTER;
 use drydock_proto::control::{Finding, Location, StatusResponse};
 use drydock_proto::ecs::{Cluster, ContainerInstance};
 
-use super::status::{ClusterOverview, INSTANCES_SHOWN_MAX, clusters, notes, overview, stamped, unless_deleted};
-use super::{container_instance, controller, ps, status_problems};
+use super::clusters::{ClusterOverview, INSTANCES_SHOWN_MAX, notes, overview, stamped};
+use super::problems;
+use crate::shared::places::{clusters_in, unless_deleted};
+use crate::{container_instance, controller, ps};
 
 /// Characters that the leader's name keeps at least.
 const NAME_MIN: usize = 8;
@@ -28,7 +30,7 @@ pub async fn show(
     findings: &[Finding],
 ) -> Result<(), Failure> {
     let (room, colour) = (context.screen.room(), context.screen.has_colour());
-    let mut all = match clusters(context, &control_plane.region, regions).await {
+    let mut all = match clusters_in(context, &control_plane.region, regions).await {
         Ok(all) => all,
         // The controllers' states usually show why the clusters can't be read.
         Err(failure) => return print(&of_controllers(control_plane, room, colour)).and(Err(failure)),
@@ -41,7 +43,7 @@ pub async fn show(
     }
     show_services(context, &control_plane.region, &all).await?;
     if !shown.is_empty() {
-        let mut lines = status_problems::lines(&shown);
+        let mut lines = problems::lines(&shown);
         lines.extend((!lines.is_empty()).then(String::new));
         lines.push(format!("findings: {} (drydock check)", counts(&shown)));
         lines.push(String::new());
@@ -53,7 +55,7 @@ pub async fn show(
         print(&of_cluster(&found, context.client.region(), room, colour))?;
     }
     if room == Room::Wide {
-        let survey = status_problems::survey(context, regions).await?;
+        let survey = problems::survey(context, regions).await?;
         let recorded = survey.recorded_resources.iter().map(|resource| warnings::recorded(resource) + ".");
         print(&paragraph(recorded, room))?;
     }
@@ -61,7 +63,7 @@ pub async fn show(
 }
 
 /// Prints the first services of each cluster with their URLs. `home` is the controllers' region.
-pub(super) async fn show_services(
+pub(crate) async fn show_services(
     context: &Context,
     home: &str,
     clusters: &[(Location, Cluster)],
@@ -71,7 +73,7 @@ pub(super) async fn show_services(
     let mut total = 0;
     for (place, _) in clusters {
         let context = context.at(place, home)?;
-        let Some((services, count)) = unless_deleted(status_problems::first_services(&context).await)? else {
+        let Some((services, count)) = unless_deleted(problems::first_services(&context).await)? else {
             continue;
         };
         total += count;

@@ -8,12 +8,12 @@ use drydock_proto::ecs::{
 };
 use drydock_proto::json::WireEnum as _;
 
-use crate::run;
+use crate::shared::inputs;
 
 /// The flags that `service create` and `service deploy` share.
 #[derive(Debug, Clone, Default, PartialEq, Args)]
 #[command(next_help_heading = "Express services")]
-pub struct ExpressFlags {
+pub(crate) struct ExpressFlags {
     /// The container's image.
     #[arg(long)]
     pub image: Option<String>,
@@ -24,7 +24,7 @@ pub struct ExpressFlags {
     #[arg(long, value_name = "PATH")]
     pub health_check_path: Option<String>,
     /// A variable; repeat for more. Without a value, it is copied from your environment.
-    #[arg(short, long, value_name = "NAME[=VALUE]", value_parser = run::variable)]
+    #[arg(short, long, value_name = "NAME[=VALUE]", value_parser = inputs::variable)]
     env: Vec<KeyValuePair>,
     /// A variable from a secret or a parameter, which the execution role must be allowed to read; repeat for more.
     #[arg(long, value_name = "NAME=ARN", value_parser = flags::pair)]

@@ -14,7 +14,7 @@ const PATIENCE: Duration = STALL_MIN.saturating_add(Duration::from_secs(1));
 const PAUSE: Duration = Duration::from_millis(100);
 
 /// The status of the control plane, in which every voter that makes no progress has a trouble.
-pub(super) async fn status(context: &Context) -> Result<StatusResponse, Failure> {
+pub(crate) async fn status(context: &Context) -> Result<StatusResponse, Failure> {
     let mut status = control::status(context).await?;
     let mut progress = Progress::from(&status);
     let deadline = Instant::now() + PATIENCE;

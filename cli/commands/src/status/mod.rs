@@ -1,25 +1,22 @@
 //! `drydock status`: the services, findings, instances and controllers of all regions on one screen.
 
-use std::collections::BTreeMap;
+pub mod clusters;
+pub mod overview;
+pub mod problems;
+mod progress;
 
-use drydock_client::client::{Client, Kind};
+use drydock_client::client::Kind;
 use drydock_client::context::Context;
 use drydock_client::failure::Failure;
 use drydock_client::output::Format;
-use drydock_client::output::words::{age, instant};
-use drydock_client::pages;
 use drydock_explain::warnings;
-use drydock_proto::control::{DescribeEdgesRequest, Finding, Location, RecordedSummary, StatusResponse};
-use drydock_proto::ecs::{Cluster, ContainerInstance, DesiredStatus, ListTasksRequest};
+use drydock_proto::control::{DescribeEdgesRequest, Finding, RecordedSummary, StatusResponse};
 use serde::Serialize;
 
-use super::status_problems::{self, Problem};
-use super::{container_instance, controller, status_overview, status_progress};
-
-/// Tasks of a cluster whose status is looked up one by one; of a larger cluster its own counts are shown.
-const TASKS_COUNTED_MAX: usize = 2_000;
-/// Instances of a cluster that are listed; the others are counted.
-pub(super) const INSTANCES_SHOWN_MAX: usize = 50;
+use self::clusters::{ClusterOverview, INSTANCES_SHOWN_MAX, notes, overview, stamped};
+use self::problems::Problem;
+use crate::shared::places::{clusters_in, regions, unless_deleted};
+use crate::{container_instance, controller};
 
 /// What `--output json` gives.
 #[derive(Debug, Serialize)]
@@ -37,24 +34,12 @@ pub struct Overview {
     pub recorded_resources: Vec<RecordedSummary>,
 }
 
-/// One cluster.
-#[derive(Debug, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub struct ClusterOverview {
-    /// As DescribeClusters gives it.
-    pub cluster: Cluster,
-    /// As DescribeContainerInstances gives them.
-    pub container_instances: Vec<ContainerInstance>,
-    /// Tasks by lastStatus; those that ECS has forgotten aren't among them.
-    pub tasks_by_status: BTreeMap<String, usize>,
-}
-
 /// Runs the command.
 ///
 /// # Errors
 /// Those of the calls. The control plane's own part is printed even where the clusters can't be read.
 pub async fn run(context: &Context) -> Result<(), Failure> {
-    let mut control_plane = status_progress::status(context).await?;
+    let mut control_plane = progress::status(context).await?;
     let regions = regions(context, &control_plane);
     control_plane.other_regions.retain(|region| context.client.region() != Some(region));
     let well = match health(&control_plane) {
@@ -66,7 +51,7 @@ pub async fn run(context: &Context) -> Result<(), Failure> {
     // Without a leader, or through a stalled controller, nobody can say what holds now. What it knew last is better than nothing.
     let client = if can_confirm { context.client.clone() } else { context.client.stale() };
     let context = &Context { client, ..context.clone() };
-    let findings = status_problems::findings(context).await.map(Some).unwrap_or_else(|failure| {
+    let findings = problems::findings(context).await.map(Some).unwrap_or_else(|failure| {
         context.screen.note(&format!("warning: the findings couldn't be read: {failure}"));
         None
     });
@@ -88,14 +73,6 @@ pub async fn run(context: &Context) -> Result<(), Failure> {
     }
 }
 
-/// `--region`, or else all regions that have clusters.
-pub(super) fn regions(context: &Context, control_plane: &StatusResponse) -> Vec<String> {
-    match context.client.region() {
-        Some(region) => vec![region.to_owned()],
-        None => [&control_plane.region].into_iter().chain(&control_plane.other_regions).cloned().collect(),
-    }
-}
-
 async fn show_all(
     context: &Context,
     control_plane: &StatusResponse,
@@ -103,7 +80,7 @@ async fn show_all(
     findings: &[Finding],
 ) -> Result<(), Failure> {
     if context.screen.is_for_people() {
-        return status_overview::show(context, control_plane, regions, findings).await;
+        return overview::show(context, control_plane, regions, findings).await;
     }
     let shown = show_clusters(context, control_plane, regions, findings).await;
     if context.screen.format == Format::Table {
@@ -122,13 +99,13 @@ async fn show_clusters(
     findings: &[Finding],
 ) -> Result<(), Failure> {
     let is_table = context.screen.format == Format::Table;
-    let found = clusters(context, &control_plane.region, regions).await?;
+    let found = clusters_in(context, &control_plane.region, regions).await?;
     if is_table {
         if control_plane.leader_id == 0 {
             context.screen.line("no changes can be made; this is the last state known to one controller")?;
         }
-        status_overview::show_services(context, &control_plane.region, &found).await?;
-        status_problems::lines(findings).iter().for_each(|line| context.screen.note(line));
+        overview::show_services(context, &control_plane.region, &found).await?;
+        problems::lines(findings).iter().for_each(|line| context.screen.note(line));
     }
     let mut clusters = Vec::new();
     for (place, cluster) in found {
@@ -142,8 +119,8 @@ async fn show_clusters(
     if is_table {
         return Ok(());
     }
-    let problems = findings.iter().flat_map(status_problems::of_finding).collect();
-    let recorded_resources = status_problems::survey(context, regions).await?.recorded_resources;
+    let problems = findings.iter().flat_map(problems::of_finding).collect();
+    let recorded_resources = problems::survey(context, regions).await?.recorded_resources;
     context.screen.document(&Overview {
         control_plane: control_plane.clone(),
         clusters,
@@ -151,32 +128,6 @@ async fn show_clusters(
         findings: findings.to_vec(),
         recorded_resources,
     })
-}
-
-/// `None` if the cluster was deleted after it had been listed.
-pub(super) fn unless_deleted<T>(read: Result<T, Failure>) -> Result<Option<T>, Failure> {
-    match read {
-        Err(Failure::Ecs { exception, .. }) if exception == "ClusterNotFoundException" => Ok(None),
-        read => read.map(Some),
-    }
-}
-
-/// The clusters of these regions. `home` is the region of the controllers.
-pub(super) async fn clusters(
-    context: &Context,
-    home: &str,
-    regions: &[String],
-) -> Result<Vec<(Location, Cluster)>, Failure> {
-    let mut all = Vec::new();
-    for region in regions {
-        let place = Location { region: region.clone(), ..Location::default() };
-        let client = context.at(&place, home)?.client;
-        let arns = pages::cluster_arns(&client).await?;
-        for cluster in pages::clusters(&client, &arns).await?.0 {
-            all.push((Location { cluster: cluster.cluster_name().to_owned(), ..place.clone() }, cluster));
-        }
-    }
-    Ok(all)
 }
 
 /// Whether the control plane is well, for scripts that look at the exit code.
@@ -233,58 +184,6 @@ fn summary(status: &StatusResponse) -> String {
         "{leader}, term {}, applied {}{agents}{time}, version {}",
         status.term, status.applied_index, status.version
     )
-}
-
-/// What there is beside the clusters that are shown, a line each.
-pub(super) fn notes(status: &StatusResponse) -> Vec<String> {
-    let other = |region: &String| format!("{region} has clusters; `drydock status --region {region}` shows only those");
-    let upgrade = status.can_go_back.then(|| {
-        "you can downgrade to the previous release until you run `drydock controller finish-upgrade` or use a new feature".to_owned()
-    });
-    let open = status
-        .exposed
-        .then(|| "the cluster is open to anybody who reaches its ports: see `drydock trust --help`".to_owned());
-    status.other_regions.iter().map(other).chain(recorded(status)).chain(upgrade).chain(open).collect()
-}
-
-/// What looks like AWS and does nothing, where there is some.
-fn recorded(status: &StatusResponse) -> Option<String> {
-    let (count, noun) = match status.recorded_resources {
-        0 => return None,
-        1 => (1, "resource is"),
-        more => (more, "resources are"),
-    };
-    Some(format!("{count} {noun} only recorded, without any effect: see `drydock status --wide`"))
-}
-
-/// How wrong the times of new things are, where that is more than a minute.
-pub(super) fn stamped(ahead_ms: i64) -> String {
-    let seconds = i64::try_from(ahead_ms.unsigned_abs() / 1_000).unwrap_or(i64::MAX);
-    let how = if ahead_ms < 0 { "behind" } else { "ahead" };
-    if seconds < 60 { String::new() } else { format!(", time {} {how}", age(seconds, Some(&instant(0)))) }
-}
-
-pub(super) async fn overview(client: &Client, cluster: Cluster) -> Result<ClusterOverview, Failure> {
-    let name = cluster.cluster_name.clone().unwrap_or_default();
-    let ids = pages::instance_arns(client, &name, None, None).await?;
-    let (container_instances, _) = pages::instances(client, &name, &ids).await?;
-    let mut arns = Vec::new();
-    for status in [DesiredStatus::Running, DesiredStatus::Stopped] {
-        let request =
-            ListTasksRequest { cluster: Some(name.clone()), desired_status: Some(status.into()), ..Default::default() };
-        arns.extend(pages::task_arns(client, request).await?);
-    }
-    let mut tasks_by_status = BTreeMap::new();
-    if arns.len() <= TASKS_COUNTED_MAX {
-        for task in pages::tasks(client, &name, &arns).await?.0 {
-            *tasks_by_status.entry(task.last_status.unwrap_or_default()).or_insert(0) += 1;
-        }
-    } else {
-        for (status, count) in [("RUNNING", cluster.running_tasks_count), ("PENDING", cluster.pending_tasks_count)] {
-            tasks_by_status.insert(status.to_owned(), count.and_then(|n| usize::try_from(n).ok()).unwrap_or_default());
-        }
-    }
-    Ok(ClusterOverview { cluster, container_instances, tasks_by_status })
 }
 
 fn show(context: &Context, overview: &ClusterOverview) -> Result<(), Failure> {

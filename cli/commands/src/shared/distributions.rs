@@ -8,8 +8,8 @@ use drydock_model::published::frontend_urls;
 use serde::Deserialize;
 use serde_json::json;
 
-use super::database::parse;
-use super::edge;
+use super::databases::parse;
+use super::lookups;
 
 /// A distribution.
 #[derive(Debug, Deserialize)]
@@ -18,8 +18,8 @@ pub struct Distribution {
     pub name: String,
     arn: String,
     aliases: Vec<String>,
-    pub(super) region: String,
-    pub(super) status: String,
+    pub(crate) region: String,
+    pub(crate) status: String,
     /// Where it answers on this machine.
     #[serde(skip)]
     pub urls: Vec<String>,
@@ -34,7 +34,7 @@ pub async fn all(context: &Context) -> Result<Vec<Distribution>, Failure> {
         tables::call(&context.client, Kind::Read, "cloudfront", "ListDistributionStates", &json!({})).await?;
     let mut all: Vec<Distribution> = parse(&response["distributions"])?;
     if !all.is_empty() {
-        let places = edge::places(context).await?;
+        let places = lookups::listener_places(context).await?;
         all.iter_mut().for_each(|one| one.urls = frontend_urls(&one.arn, &one.aliases, &places));
     }
     Ok(all)

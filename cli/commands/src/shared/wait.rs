@@ -4,34 +4,37 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
+use clap::Args;
 use drydock_client::context::Context;
 use drydock_client::failure::Failure;
 use drydock_client::output::live::Progress;
 use drydock_client::output::reminder::Reminder;
-use drydock_client::output::words::{name_of, short_id, spelling};
-use drydock_client::pages;
+use drydock_client::output::words::{clock, name_of, short_id, spelling, text};
+use drydock_client::{flags, pages};
 use drydock_explain::event::is_routine;
 use drydock_explain::failure::{failure_line, of_task, task_failure_lines};
 use drydock_explain::findings::{self, is_failure};
-use drydock_explain::fit::middle;
-use drydock_explain::service::{given_up, is_held_up, wait_lines, what_failed};
+use drydock_explain::fit::{self, middle};
+use drydock_explain::service::{given_up, goes_on, is_held_up, wait_lines, what_failed};
 use drydock_explain::task::task_text;
 use drydock_model::requests::task_sets::has_task_sets;
 use drydock_proto::control::{self, TaskFailure, WaitKind};
 use drydock_proto::ecs::{
-    Deployment, DeploymentRolloutState, Service, ServiceDeployment, ServiceDeploymentStatus, StabilityStatus, Task,
-    TaskSet,
+    Deployment, DeploymentRolloutState, Service, ServiceDeployment, ServiceDeploymentStatus, ServiceEvent,
+    StabilityStatus, Task, TaskSet,
 };
 
-use super::service::{Wait, event_for_people, event_line};
-use super::{explain, service_deployment};
+use super::{deployments, explain, interrupt};
+
+/// A name is shortened to no less.
+const NAME_MIN: usize = 8;
 
 /// How often the question is asked.
-pub(super) const POLL: Duration = Duration::from_millis(300);
+pub(crate) const POLL: Duration = Duration::from_millis(300);
 /// How often a wait without a terminal asks whether something holds it up.
 const HOLD_UP_LOOK: Duration = Duration::from_secs(3);
 /// For at least this long controllers may be away before the wait gives up on them.
-pub(super) const OUTAGE_MIN: Duration = Duration::from_secs(1);
+pub(crate) const OUTAGE_MIN: Duration = Duration::from_secs(1);
 
 /// Of a service with more tasks it isn't told which start and stop.
 const TASKS_NAMED_MAX: i32 = 10;
@@ -113,7 +116,7 @@ pub async fn replaced(context: &Context, service: Service, timeout: Duration) ->
 }
 
 /// Adds what the service waits for, how the last task of the deployment failed, and what one can type.
-pub(super) async fn with_cause(context: &Context, service: &Service, text: String) -> String {
+pub(crate) async fn with_cause(context: &Context, service: &Service, text: String) -> String {
     let name = service.service_name.as_deref().unwrap_or_default();
     // It is said already that the wait failed: what can't be had is left out.
     let Ok((mut answer, log)) = explain::of_service(context, name).await else { return text };
@@ -188,12 +191,12 @@ async fn ended(context: &Context, service: &Service, wait: Wait) -> Result<End, 
         if let Some(arn) = now.current_service_deployment.clone() {
             let ours = *current.get_or_insert_with(|| arn.clone()) == arn;
             // Only shown: the wait goes on without it.
-            let found = service_deployment::describe(&patient, arn).await;
+            let found = deployments::describe(&patient, arn).await;
             let deployments = found.map(|answer| answer.service_deployments).unwrap_or_default();
             let ended = || ours && deployments.iter().any(|found| found.finished_at.is_some());
             let is_over = *over.get_or_insert_with(ended) && ours;
             if !is_over && live.room().is_none() {
-                block.extend(deployments.iter().flat_map(service_deployment::lines).skip(1));
+                block.extend(deployments.iter().flat_map(deployments::lines).skip(1));
             }
             rolled_back = deployments.first().filter(|found| ours && found.rollback.is_some()).map(rollback);
         }
@@ -337,9 +340,6 @@ fn missing(service: &Service, primary: &Deployment, desired: i32, running: i32) 
     }
 }
 
-/// A name is shortened to no less.
-const NAME_MIN: usize = 8;
-
 /// How the deployments stand, in lines of `room` characters where that is given: then with the time that has passed, too.
 #[must_use]
 pub fn block<'a>(
@@ -458,7 +458,7 @@ pub async fn all_succeeded(context: &Context, tasks: &[Task], goal: TaskGoal) ->
 }
 
 /// How a task failed that was waited for, beside which so many others did.
-pub(super) async fn how_it_failed(context: &Context, task: &Task, what: &str, others: usize) -> Failure {
+pub(crate) async fn how_it_failed(context: &Context, task: &Task, what: &str, others: usize) -> Failure {
     let failure = of_task(task);
     let log = explain::last_words(context, &failure).await;
     let id = short_id(task.task_arn.as_deref().unwrap_or_default());
@@ -466,6 +466,43 @@ pub(super) async fn how_it_failed(context: &Context, task: &Task, what: &str, ot
     let mut lines = vec![format!("task {id} {what}{others}")];
     lines.extend(task_failure_lines(&failure, &log));
     Failure::Wait(context.typed(&lines.join("\n")))
+}
+
+/// Whether and how to wait for a deployment.
+#[derive(Debug, Clone, Copy, Args)]
+pub struct Wait {
+    /// Waits until the deployment is COMPLETED. Exits with code 4 if the deployment fails or the wait times out.
+    #[arg(long)]
+    pub wait: bool,
+    /// The maximum time to wait.
+    #[arg(long, default_value = "10m", value_parser = flags::duration, requires = "wait")]
+    pub timeout: Duration,
+    /// How to show progress.
+    #[arg(long, value_enum, default_value_t, requires = "wait")]
+    pub progress: Progress,
+}
+
+/// The same for a terminal, for whoever knows the service: with ids as short as in tables, and no more than a few of them.
+#[must_use]
+pub fn event_for_people(event: &ServiceEvent) -> String {
+    let time = clock(event.created_at.as_ref());
+    let time = time.split('.').next().unwrap_or_default();
+    format!("{time}  {}", fit::event(fit::without_service(event.message())))
+}
+
+/// An event of a service on one line.
+#[must_use]
+pub fn event_line(event: &ServiceEvent) -> String {
+    format!("{}  {}", clock(event.created_at.as_ref()), text(event.message.as_deref()))
+}
+
+/// The service once its deployment has ended.
+///
+/// # Errors
+/// Those of the wait, or somebody interrupts it.
+pub(crate) async fn waited(context: &Context, service: &Service, wait: Wait) -> Result<Service, Failure> {
+    let ended = Box::pin(self::service(context, service, wait));
+    interrupt::unless(context, ended, || goes_on(service)).await
 }
 
 #[cfg(test)]

@@ -23,7 +23,7 @@ struct Image {
 ///
 /// # Errors
 /// The file is wrong, or names a container that the task definition lacks; or those of the calls.
-pub(super) async fn next_definition(
+pub(crate) async fn next_definition(
     context: &Context,
     service: &str,
     file: &Path,

@@ -3,7 +3,7 @@
 
 use drydock_client::context::Context;
 use drydock_client::failure::Failure;
-use drydock_client::output::words::{name_of, number, spelling, text};
+use drydock_client::output::words::{age, name_of, now, number, spelling, text};
 use drydock_client::output::{Format, Room, Table, print};
 use drydock_client::pages;
 use drydock_explain::fit::all_wrapped;
@@ -11,8 +11,10 @@ use drydock_explain::service::{given_up, wait_lines, what_failed};
 use drydock_proto::control::{CostSum, ExplainServiceResponse, GetCostsRequest, LogLine};
 use drydock_proto::ecs::{DeploymentRolloutState, DescribeServicesResponse, ListTasksRequest, Service, Task};
 
-use super::service::{event_for_people, event_line, table};
-use super::{cost, explain, express, open, task, task_definition, task_set};
+use super::{express, open};
+use crate::shared::wait::{event_for_people, event_line};
+use crate::shared::{explain, lookups};
+use crate::{cost, task, task_set};
 
 /// Events that a description shows.
 const EVENTS_SHOWN: usize = 10;
@@ -96,7 +98,7 @@ async fn addresses(context: &Context, service: &Service) -> Result<Vec<String>, 
 
 /// The first port at which its containers listen; none where that can't be had.
 async fn port(context: &Context, service: &Service) -> Option<i32> {
-    let definition = task_definition::found(context, service.task_definition.clone()?).await.ok()?;
+    let definition = lookups::found(context, service.task_definition.clone()?).await.ok()?;
     definition
         .container_definitions
         .iter()
@@ -171,4 +173,30 @@ fn deployments(service: &Service) -> Table {
         ]);
     }
     deployments
+}
+
+/// Services for people.
+#[must_use]
+pub fn table(services: &[Service]) -> Table {
+    let heading = ["SERVICE", "STATUS", "DESIRED", "RUNNING", "PENDING", "TASK DEFINITION", "ROLLOUT", "AGE"];
+    let mut table = Table::new(&heading).spare(&["AGE", "STATUS", "PENDING", "TASK DEFINITION", "ROLLOUT"]);
+    let now = now();
+    for service in services {
+        table.row([
+            text(service.service_name.as_deref()),
+            text(service.status.as_deref()),
+            number(service.desired_count),
+            number(service.running_count),
+            number(service.pending_count),
+            name_of(service.task_definition.as_deref().unwrap_or_default()).to_owned(),
+            rollout(service),
+            age(now, service.created_at.as_ref()),
+        ]);
+    }
+    table
+}
+
+fn rollout(service: &Service) -> String {
+    let primary = service.deployments.iter().find(|d| d.status.as_deref() == Some("PRIMARY"));
+    primary.map(|d| spelling::<DeploymentRolloutState>(d.rollout_state)).unwrap_or_default()
 }

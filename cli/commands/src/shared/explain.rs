@@ -1,6 +1,8 @@
 //! `drydock service explain`, `drydock task explain`, `drydock task run --dry-run`: asks the controllers, whose data
 //! [`drydock_explain`] puts into sentences.
 
+use std::time::Duration;
+
 use drydock_client::client::Kind;
 use drydock_client::context::Context;
 use drydock_client::failure::Failure;
@@ -13,12 +15,15 @@ use drydock_explain::short::tasks;
 use drydock_explain::task::task_text;
 use drydock_proto::control::{
     ExplainRunTaskRequest, ExplainRunTaskResponse, ExplainServiceRequest, ExplainServiceResponse, ExplainTaskRequest,
-    ExplainTaskResponse, LogLine, TaskFailure,
+    ExplainTaskResponse, GetLogsRequest, LogLine, TaskFailure,
 };
 use drydock_proto::ecs::RunTaskRequest;
 use futures_util::future::join_all;
 
-use super::logs;
+use super::log_reading::Reading;
+
+/// The wait for the last lines of a container that has failed.
+const LAST_WORDS_MAX: Duration = Duration::from_secs(3);
 
 /// Runs `service explain`.
 ///
@@ -127,7 +132,7 @@ pub async fn of_service(context: &Context, service: &str) -> Result<(ExplainServ
     let answer = with_findings(context, service).await?;
     let log = match (&answer.last_failure, waited_for(&answer)) {
         (Some(failure), _) => last_words(context, failure).await,
-        (None, Some(other)) => logs::last_words(context, &other.task_arn, &other.depends_on, LOG_LINES).await,
+        (None, Some(other)) => last_lines(context, &other.task_arn, &other.depends_on, LOG_LINES).await,
         (None, None) => Vec::new(),
     };
     Ok((answer, log))
@@ -141,5 +146,26 @@ pub async fn last_words(context: &Context, failure: &TaskFailure) -> Vec<LogLine
     let task = failure.task.as_ref().and_then(|task| task.task_arn.as_deref()).unwrap_or_default();
     let container = to_blame(failure).map(|container| container.name()).unwrap_or_default();
     let containers = [container].into_iter().chain(other_suspects(failure));
-    join_all(containers.map(|name| logs::last_words(context, task, name, LOG_LINES))).await.concat()
+    join_all(containers.map(|name| last_lines(context, task, name, LOG_LINES))).await.concat()
+}
+
+/// The last lines of a container, as far as they come soon: nothing where they can't be had.
+async fn last_lines(context: &Context, task: &str, container: &str, lines: u32) -> Vec<LogLine> {
+    let request = GetLogsRequest {
+        cluster: context.cluster.clone(),
+        task: task.to_owned(),
+        container: container.to_owned(),
+        follow: false,
+        tail: Some(lines),
+        since: None,
+    };
+    let mut found = Vec::new();
+    let mut reading = Reading::new(context, request);
+    let reads = reading.run(async |line| {
+        found.push(line);
+        Ok(())
+    });
+    // What has come by then is told; why there is no more isn't.
+    let _ = tokio::time::timeout(LAST_WORDS_MAX, reads).await;
+    found
 }

@@ -11,8 +11,8 @@ use drydock_proto::elasticloadbalancingv2::{DescribeTargetGroupAttributesInput, 
 use drydock_simulator::rehearsal::DEREGISTRATION_DELAY;
 
 use super::report::Settings;
-use crate::service_traffic::Route;
-use crate::{run, service_traffic};
+use crate::service::traffic::{self, Route};
+use crate::shared::lookups;
 
 /// Where the probe's requests go.
 #[derive(Debug)]
@@ -24,14 +24,14 @@ pub(super) struct Target {
 }
 
 pub(super) async fn find(context: &Context, name: &str, path_or_url: &str) -> Result<Target, Failure> {
-    let service = run::find_service(context, name).await?;
+    let service = lookups::find_service(context, name).await?;
     let groups = target_groups(&service);
     if let Some(destination) = Destination::parse(path_or_url) {
         context.screen.note(&format!("note: it isn't checked that {path_or_url} leads to {name}"));
         let settings = settings(context, &service, groups.first()).await?;
         return Ok(Target { url: path_or_url.to_owned(), destination, settings });
     }
-    let routes = service_traffic::routes(context, name).await?;
+    let routes = traffic::routes(context, name).await?;
     for route in routes.iter().filter(|route| !is_for_tests(&service, &route.rule)) {
         let rules = balancers::rules(context, route.listener.listener_arn()).await?;
         if let Some((url, destination)) = through(route, &rules, path_or_url) {

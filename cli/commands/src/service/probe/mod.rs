@@ -13,13 +13,14 @@ use drydock_client::flags;
 use drydock_client::output::reminder::Reminder;
 use drydock_edge::probe::{Destination, Fault};
 use drydock_proto::ecs::Service;
-use report::Report;
-use sender::Sender;
 use serde::Serialize;
-use target::Target;
 
-use super::interrupt;
-use super::service::{Wait, service_line, waited};
+use self::report::Report;
+use self::sender::Sender;
+use self::target::Target;
+use crate::shared::interrupt;
+use crate::shared::lines::service_line;
+use crate::shared::wait::{Wait, waited};
 
 /// Requests a second. Each has its own connection, so a higher rate would use up the machine's ports.
 const RATE_MAX: i64 = 200;

@@ -7,7 +7,7 @@ use drydock_client::context::Context;
 use drydock_client::failure::Failure;
 use drydock_client::programs::{self, Purpose};
 
-use super::service_traffic;
+use super::traffic;
 
 /// Prints the address of a service; opens it where there is a desktop and somebody reads.
 ///
@@ -36,6 +36,6 @@ pub async fn run(context: &Context, service: String) -> Result<(), Failure> {
 /// # Errors
 /// As [`run`].
 pub async fn address(context: &Context, service: &str) -> Result<String, Failure> {
-    let routes = service_traffic::routes(context, service).await?;
+    let routes = traffic::routes(context, service).await?;
     Ok(routes.into_iter().next().map(|route| route.address).unwrap_or_default())
 }

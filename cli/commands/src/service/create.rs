@@ -10,10 +10,12 @@ use drydock_client::service_flags::CreateFlags;
 use drydock_model::requests::services as rules;
 use drydock_proto::ecs::{CreateServiceRequest, GatewayConnector, GatewayConnectorHealthCheck};
 
+use super::calls::{self, from_file};
 use super::express;
 use super::express::flags::ExpressFlags;
-use super::service::{self, Wait, from_file, placed};
-use super::volume_flags::VolumeFlags;
+use crate::shared::inputs::placed;
+use crate::shared::wait::Wait;
+use crate::volume_flags::VolumeFlags;
 
 /// The flags, and groups of flags, for what ECS decides in an Express service.
 const NOT_FOR_EXPRESS: [&str; 15] = [
@@ -72,7 +74,7 @@ fn accept_image_as_wait(flag: Arg) -> Arg {
     }
 }
 
-pub(super) async fn run(context: &Context, arguments: Arguments) -> Result<(), Failure> {
+pub(crate) async fn run(context: &Context, arguments: Arguments) -> Result<(), Failure> {
     let Arguments { name, file, flags, gateway_port, volume, wait, mut express, infrastructure_role } = arguments;
     if express.image.is_some() {
         return Box::pin(express::create(context, name, flags, express, infrastructure_role.as_deref(), wait)).await;
@@ -91,7 +93,7 @@ pub(super) async fn run(context: &Context, arguments: Arguments) -> Result<(), F
         request.volume_configurations = vec![volume];
     }
     let rules = |request: &_| rules::create_service(request).err().map(|error| error.message);
-    Box::pin(service::create(context, request, wait)).await.map_err(|failure| placed(failure, source.as_ref(), rules))
+    Box::pin(calls::create(context, request, wait)).await.map_err(|failure| placed(failure, source.as_ref(), rules))
 }
 
 fn connector(port_name: String, health_check_path: Option<String>) -> GatewayConnector {

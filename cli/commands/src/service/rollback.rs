@@ -1,8 +1,6 @@
 //! `drydock service rollback`: back to the last good service revision, or to a task definition that is named. Beside it: what the
 //! revisions of a service run, which tables of deployments name.
 
-use std::collections::BTreeMap;
-
 use drydock_client::client::Kind;
 use drydock_client::context::Context;
 use drydock_client::failure::Failure;
@@ -10,16 +8,17 @@ use drydock_client::output::words::name_of;
 use drydock_client::pages;
 use drydock_explain::rollback::{before, express_path, restore};
 use drydock_proto::ecs::{
-    DescribeServiceRevisionsRequest, ExpressGatewayServiceNetworkConfiguration, ListServiceDeploymentsRequest, Service,
-    ServiceDeployment, ServiceDeploymentBrief, ServiceDeploymentStatus, ServiceRevision, StopServiceDeploymentRequest,
-    StopServiceDeploymentStopType, UpdateExpressGatewayServiceRequest, UpdateServiceRequest, UpdateServiceResponse,
+    ExpressGatewayServiceNetworkConfiguration, ListServiceDeploymentsRequest, Service, ServiceDeployment,
+    ServiceDeploymentStatus, ServiceRevision, StopServiceDeploymentRequest, StopServiceDeploymentStopType,
+    UpdateExpressGatewayServiceRequest, UpdateServiceRequest, UpdateServiceResponse,
 };
 
-use super::service::{Wait, update, waited};
-use super::{express, service_deployment, task_definition, wait};
+use super::calls::update;
+use super::express;
+use crate::shared::deployments::{self, revisions, targets};
+use crate::shared::lookups;
+use crate::shared::wait::{self, Wait, waited};
 
-/// Revisions of one DescribeServiceRevisions.
-const REVISIONS_A_CALL: usize = 20;
 /// A deployment can end after it was read, and a follower can take a moment to show that.
 const ATTEMPTS_MAX: u32 = 5;
 
@@ -53,7 +52,7 @@ async fn attempt(context: &Context, service: String, to: Option<String>, wait: W
     let Some(to) = to else { return to_last_good(context, found, wait).await };
     let present = found.task_definition().to_owned();
     // A family alone is its latest revision.
-    let to = task_definition::found(context, named(&to, &present)).await?.task_definition_arn.unwrap_or_default();
+    let to = lookups::found(context, named(&to, &present)).await?.task_definition_arn.unwrap_or_default();
     if to == present {
         return runs_already(context, found, wait).await;
     }
@@ -82,8 +81,7 @@ async fn to_last_good(context: &Context, service: Service, wait: Wait) -> Result
         ))
     };
     let arn = service.current_service_deployment.clone().ok_or_else(none)?;
-    let current =
-        service_deployment::describe(context, arn.clone()).await?.service_deployments.pop().ok_or_else(none)?;
+    let current = deployments::describe(context, arn.clone()).await?.service_deployments.pop().ok_or_else(none)?;
     let succeeded = succeeded(context, &name).await?;
     let last_good = succeeded.first().ok_or_else(none)?;
     let present = match current.status() {
@@ -135,7 +133,7 @@ async fn to_last_good(context: &Context, service: Service, wait: Wait) -> Result
 /// The service's deployment, where it goes on and left that task definition: its tasks that are still there can stay.
 async fn begun_from(context: &Context, service: &Service, to: &str) -> Result<Option<String>, Failure> {
     let Some(arn) = service.current_service_deployment.clone() else { return Ok(None) };
-    let found = service_deployment::describe(context, arn.clone()).await?.service_deployments;
+    let found = deployments::describe(context, arn.clone()).await?.service_deployments;
     let goes_on = [ServiceDeploymentStatus::Pending, ServiceDeploymentStatus::InProgress];
     let Some(found) = found.first().filter(|found| goes_on.contains(&found.status())) else { return Ok(None) };
     let sources: Vec<String> = found.source_service_revisions.iter().filter_map(|source| source.arn.clone()).collect();
@@ -156,8 +154,7 @@ async fn stop(context: &Context, service: Service, arn: String, wait: Wait) -> R
         let is_back = |found: &ServiceDeployment| {
             found.rollback.is_some() && found.status() != ServiceDeploymentStatus::RollbackFailed
         };
-        if !is_conflict(&failure)
-            || !service_deployment::describe(context, arn).await?.service_deployments.iter().any(is_back)
+        if !is_conflict(&failure) || !deployments::describe(context, arn).await?.service_deployments.iter().any(is_back)
         {
             return Err(failure);
         }
@@ -203,29 +200,6 @@ async fn succeeded(context: &Context, service: &str) -> Result<Vec<ServiceRevisi
     let answer = context.client.ask(Kind::Read, request).await?;
     let revisions = revisions(context, targets(&answer.service_deployments)).await?;
     Ok(targets(&answer.service_deployments).iter().filter_map(|arn| revisions.get(arn).cloned()).collect())
-}
-
-/// The ARNs of the revisions that deployments go to.
-#[must_use]
-pub fn targets(deployments: &[ServiceDeploymentBrief]) -> Vec<String> {
-    deployments.iter().filter_map(|brief| brief.target_service_revision_arn.clone()).collect()
-}
-
-/// Revisions of services by their ARNs.
-///
-/// # Errors
-/// Those of the calls.
-pub async fn revisions(context: &Context, mut arns: Vec<String>) -> Result<BTreeMap<String, ServiceRevision>, Failure> {
-    arns.sort_unstable();
-    arns.dedup();
-    let mut found = BTreeMap::new();
-    for arns in arns.chunks(REVISIONS_A_CALL) {
-        let request = DescribeServiceRevisionsRequest { service_revision_arns: arns.to_vec() };
-        let answer = context.client.ask(Kind::Read, request).await?;
-        let revisions = answer.service_revisions.into_iter();
-        found.extend(revisions.filter_map(|revision| Some((revision.service_revision_arn.clone()?, revision))));
-    }
-    Ok(found)
 }
 
 #[cfg(test)]

@@ -13,9 +13,11 @@ use drydock_rehearsal::Next;
 
 use super::express::flags::ExpressFlags;
 use super::probe::ProbeFlags;
-use super::service::{Wait, service_line, started_deploying, waited};
-use super::task_definition::{DefinitionFile, short_name};
-use super::{express, service_images};
+use super::{express, images};
+use crate::shared::lines::{service_line, started_deploying};
+use crate::shared::lookups::short_name;
+use crate::shared::wait::{Wait, waited};
+use crate::task_definition::DefinitionFile;
 
 /// What to deploy, and how to watch it.
 #[derive(Debug, Args)]
@@ -24,7 +26,7 @@ use super::{express, service_images};
 #[command(mut_args(requires_waiting))]
 pub struct Arguments {
     /// Name or ARN.
-    pub(super) service: String,
+    pub(crate) service: String,
     /// FAMILY (its latest revision), FAMILY:REVISION or ARN.
     #[arg(short, long, conflicts_with = "file")]
     task_definition: Option<String>,
@@ -54,14 +56,14 @@ fn requires_waiting(flag: Arg) -> Arg {
     }
 }
 
-pub(super) async fn run(context: &Context, arguments: Arguments) -> Result<(), Failure> {
+pub(crate) async fn run(context: &Context, arguments: Arguments) -> Result<(), Failure> {
     let Arguments { service, task_definition, file, images, rehearse, wait, probe, express } = arguments;
     let probe = probe.prepare(context, &service).await?;
     if !express.is_empty() {
         return Box::pin(express::deploy(context, &service, express, wait, probe)).await;
     }
     let file = match images {
-        Some(images) => Some(service_images::next_definition(context, &service, &images).await?.into()),
+        Some(images) => Some(images::next_definition(context, &service, &images).await?.into()),
         None => file.map(|file| DefinitionFile::read(context, &file)).transpose()?,
     };
     if let Some(scenario) = rehearse {

@@ -12,15 +12,16 @@ use drydock_proto::ecs::Service;
 use drydock_proto::elasticloadbalancingv2::{Listener, Rule};
 use serde::Serialize;
 
-use super::target_group;
+use crate::shared::lookups;
+use crate::target_group;
 
 /// A rule that leads to a service.
 #[derive(Debug)]
 pub struct Route {
     /// Where it answers, as people type it.
     pub address: String,
-    pub(super) rule: Rule,
-    pub(super) listener: Listener,
+    pub(crate) rule: Rule,
+    pub(crate) listener: Listener,
 }
 
 /// A target group of a route.
@@ -94,12 +95,12 @@ pub async fn routes(context: &Context, service: &str) -> Result<Vec<Route>, Fail
             "{service} has no load balancer: name a target group in its loadBalancers"
         )));
     };
-    let routes = routes_to(context, found, &super::edge::places(context).await?).await?;
+    let routes = routes_to(context, found, &lookups::listener_places(context).await?).await?;
     if routes.is_empty() { Err(Failure::Partly(format!("no listener leads to {service}"))) } else { Ok(routes) }
 }
 
 /// The rules that lead to a service, if there are any.
-pub(super) async fn routes_to(
+pub(crate) async fn routes_to(
     context: &Context,
     service: &Service,
     places: &[ListenerPlace],

@@ -10,7 +10,7 @@ use drydock_explain::fit;
 use drydock_proto::ecs::{ServiceDeploymentStatus, ServiceRevision};
 use serde_json::{Value, json};
 
-use super::{rollback, service_deployment, task_definition};
+use crate::shared::{deployments, lookups};
 
 /// Characters of a value that a line shows; JSON has all.
 const VALUE_CHARS_MAX: usize = 300;
@@ -27,8 +27,8 @@ pub async fn run(context: &Context, service: &str) -> Result<(), Failure> {
             .screen
             .note(&format!("note: {service} is deployed by task sets: see `drydock task-set describe {service}`"));
     }
-    let deployments = service_deployment::all(context, service).await?;
-    let mut unseen = rollback::revisions(context, rollback::targets(&deployments)).await?;
+    let deployments = deployments::all(context, service).await?;
+    let mut unseen = deployments::revisions(context, deployments::targets(&deployments)).await?;
     let mut revisions = Vec::new();
     // The newest deployment that went to a revision says how that stands.
     for deployment in &deployments {
@@ -78,7 +78,7 @@ fn line(difference: &Difference) -> String {
 
 /// `None` where its task definition is gone.
 async fn document(context: &Context, revision: &ServiceRevision) -> Result<Option<Value>, Failure> {
-    let definition = match task_definition::found(context, revision.task_definition().to_owned()).await {
+    let definition = match lookups::found(context, revision.task_definition().to_owned()).await {
         Err(Failure::Ecs { exception, .. }) if exception == "ClientException" => return Ok(None),
         found => found?,
     };

@@ -9,7 +9,6 @@ use drydock_proto::control::{CheckRequest, Finding, SurveyRequest, SurveyRespons
 use drydock_proto::ecs::{ListServicesRequest, Service};
 use serde::Serialize;
 
-
 /// Services of a cluster that are listed.
 const SERVICES_SHOWN_MAX: usize = 50;
 
@@ -27,7 +26,7 @@ pub struct Problem {
 }
 
 /// The findings of the context's region, or of all regions.
-pub(super) async fn findings(context: &Context) -> Result<Vec<Finding>, Failure> {
+pub(crate) async fn findings(context: &Context) -> Result<Vec<Finding>, Failure> {
     let request = CheckRequest { allow_stale: context.client.is_stale(), ..CheckRequest::default() };
     let mut response = drydock_client::findings::ask(&context.client, request).await?;
     if let Some(region) = context.client.region() {
@@ -37,13 +36,13 @@ pub(super) async fn findings(context: &Context) -> Result<Vec<Finding>, Failure>
 }
 
 /// Leaves most of what wasn't checked to `drydock check`, because it rarely changes.
-pub(super) fn lines(all: &[Finding]) -> Vec<String> {
+pub(crate) fn lines(all: &[Finding]) -> Vec<String> {
     let shown = all.iter().filter(|finding| finding.verdict() != Verdict::NotChecked || finding.name == ONLY_RECORDED);
     findings::lines(&shown.cloned().collect::<Vec<_>>(), Detail::Brief)
 }
 
 /// A finding in the released form: one problem for each service that it concerns, or a single problem without a service.
-pub(super) fn of_finding(finding: &Finding) -> Vec<Problem> {
+pub(crate) fn of_finding(finding: &Finding) -> Vec<Problem> {
     if !is_failure(finding) && (finding.dismissed || finding.name != ONLY_RECORDED) {
         return Vec::new();
     }
@@ -70,7 +69,7 @@ pub(super) fn of_finding(finding: &Finding) -> Vec<Problem> {
 }
 
 /// Survey, with the recorded resources of these regions.
-pub(super) async fn survey(context: &Context, regions: &[String]) -> Result<SurveyResponse, Failure> {
+pub(crate) async fn survey(context: &Context, regions: &[String]) -> Result<SurveyResponse, Failure> {
     let mut survey = context.client.ask(Kind::Read, SurveyRequest { all_recorded: true }).await?;
     if context.client.region().is_some() {
         survey.recorded_resources.retain(|resource| regions.contains(&resource.region));
@@ -79,7 +78,7 @@ pub(super) async fn survey(context: &Context, regions: &[String]) -> Result<Surv
 }
 
 /// The services that are shown, and how many there are.
-pub(super) async fn first_services(context: &Context) -> Result<(Vec<Service>, usize), Failure> {
+pub(crate) async fn first_services(context: &Context) -> Result<(Vec<Service>, usize), Failure> {
     let request = ListServicesRequest { cluster: Some(context.cluster.clone()), ..Default::default() };
     let arns = pages::service_arns(&context.client, request).await?;
     let shown = arns.get(..SERVICES_SHOWN_MAX).unwrap_or(&arns);
