@@ -73,12 +73,9 @@ impl<'a> Account<'a> {
         self.offline.is_some() || self.is_configuration_only
     }
 
-    /// Whether `drydock dev` is deploying. It says only afterwards which resources are stand-ins or rest on guesses, so until then no
-    /// failure is certain.
+    /// While `drydock dev` deploys, no failure is certain.
     pub(crate) fn is_being_deployed(&self) -> bool {
-        *self
-            .is_being_deployed
-            .get_or_init(|| self.query.state.local_projects().iter().any(|project| project.is_deploying))
+        *self.is_being_deployed.get_or_init(|| self.query.state.has_deploying_project())
     }
 
     /// `None` for templates, and for a running cluster whose projects have no facts.

@@ -60,7 +60,7 @@ pub fn judge(query: &Query<'_>, request: &Request, sender: Sender) -> Result<Vec
 fn may_exist_outside(query: &Query<'_>, error: &AwsError, sender: Sender) -> bool {
     let Origin::Missing(id) = &error.origin else { return false };
     // The tool of a project, such as Terraform, is a client that sends a stack's requests.
-    let is_stack = sender == Sender::Stack || query.state.local_projects().iter().any(|project| project.is_deploying);
+    let is_stack = sender == Sender::Stack || query.state.has_deploying_project();
     is_stack || Arn::parse(id).is_some_and(|arn| !arn.region.is_empty() && !query.scope.contains(&arn))
 }
 

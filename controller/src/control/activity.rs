@@ -29,6 +29,10 @@ impl Activities {
         forget_removed(&mut reports, state);
     }
 
+    pub(crate) fn last_report(&self, project: &str) -> Option<Instant> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).get(project).map(|(_, time)| *time)
+    }
+
     fn list(&self, state: &State) -> Vec<LocalActivity> {
         let mut reports = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         forget_removed(&mut reports, state);

@@ -7,6 +7,7 @@ mod functions;
 pub(crate) mod log_queries;
 pub(crate) mod logs;
 mod parts;
+mod projects;
 pub(crate) mod reports;
 mod samplers;
 pub(crate) mod sessions;
@@ -168,6 +169,7 @@ impl Scope {
         begin(core, &leader, Merging);
         begin(core, &leader, Checkpoints::new(leader.now()));
         leader.spawn(drains::watch(Arc::clone(core), term));
+        leader.spawn(projects::watch(Arc::clone(core)));
         let lacks_defaults = version.state.epoch() > 0 && opening::predates_defaults(version.state.settings());
         leader.spawn(follow_new_settings(Arc::clone(core), Arc::clone(&leader), given, lacks_defaults));
         leader.spawn(timers::run(Arc::clone(core), term));

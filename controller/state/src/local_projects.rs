@@ -33,6 +33,12 @@ impl State {
         self.count_documents::<LocalProjectRow>(&GLOBAL, "") > 0
     }
 
+    /// Whether `drydock dev` is deploying. It says only afterwards which resources are stand-ins or rest on guesses.
+    #[must_use]
+    pub fn has_deploying_project(&self) -> bool {
+        self.local_projects().iter().any(|project| project.is_deploying)
+    }
+
     /// The number of tasks that the scheduler keeps. It is the desired count, unless a project overrides it. The stack's tools, the
     /// checks of the configuration and rehearsals keep reading the desired count.
     #[must_use]

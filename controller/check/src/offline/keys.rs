@@ -27,6 +27,19 @@ pub(super) enum Origin {
     Lookup,
 }
 
+impl Origin {
+    /// The name under which `drydock dev` lists the value. Both derive their placeholders from it.
+    fn source(self, name: &str) -> String {
+        match self {
+            Self::Parameter => format!("parameter.{name}"),
+            Self::Import => format!("import.{name}"),
+            Self::ParameterStore => format!("ssm.{name}"),
+            Self::Secret => format!("secret.{name}"),
+            Self::Attribute | Self::Resource | Self::TargetGroup | Self::Lookup => format!("{self:?} {name}"),
+        }
+    }
+}
+
 /// What a project knows about the values from outside its templates.
 #[derive(Debug, Clone, Default)]
 pub struct Outside {
@@ -53,15 +66,13 @@ pub(super) struct Unknowns {
 
 impl Unknowns {
     pub(super) fn invent(&self, origin: Origin, name: &str) -> String {
-        let source = match origin {
-            Origin::Import => Some(format!("import.{name}")),
-            Origin::ParameterStore => Some(format!("ssm.{name}")),
-            _ => None,
-        };
-        if let Some(value) = source.and_then(|source| self.given.get(&source)) {
+        let source = origin.source(name);
+        if let Some(value) =
+            self.given.get(&source).filter(|_| matches!(origin, Origin::Import | Origin::ParameterStore))
+        {
             return value.clone();
         }
-        let value = placeholder::of(&format!("{origin:?} {name}"));
+        let value = placeholder::of(&source);
         let source = placeholder::source(&value).map(|source| (source.to_owned(), (origin, name.to_owned())));
         self.names.borrow_mut().extend(source);
         self.unreported.borrow_mut().entry(origin).or_default().insert(name.to_owned());

@@ -5,12 +5,12 @@ pub mod agents;
 pub mod code;
 mod downloads;
 pub mod edges;
-mod haste;
 pub mod lifecycle;
 pub mod overview;
 mod pollers;
 mod shard_readers;
 mod spans;
+mod unread_changes;
 mod usage;
 mod waiting;
 
@@ -46,7 +46,7 @@ pub struct Functions {
     agents: agents::Agents,
     lines: waiting::Lines,
     usage: usage::Usage,
-    unread_changes: haste::UnreadChanges,
+    unread_changes: unread_changes::UnreadChanges,
     downloading: tokio::sync::Mutex<()>,
     /// Wakes the invocations that wait, because an environment may have become available.
     changed: Notify,

@@ -37,7 +37,9 @@ async fn accept(port: &Port, request: Request) -> Result<Response, Failure> {
     let bytes = body_of(body, core, &mut share).await?;
     let mut caller = port.gate.caller(core, &head, Payload::Whole(&bytes), SERVICE).await?;
     // `dev` points exporters here by itself. Without a signature, a task's export is no call that it would make to AWS.
-    let is_local_export = matches!(caller.rights, Rights::Task(_)) && !head.headers.contains_key(header::AUTHORIZATION);
+    let is_local_export = matches!(caller.rights, Rights::Task(_))
+        && !head.headers.contains_key(header::AUTHORIZATION)
+        && core.view.now().state.has_local_projects();
     if !is_local_export {
         core.authorize(&mut caller, &Permission::on("xray:PutTraceSegments", "*"))
             .map_err(|error| Failure::denied(error, Protocol::RestJson, SERVICE))?;

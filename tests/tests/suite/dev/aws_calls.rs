@@ -37,9 +37,10 @@ fn script(name: &str) -> String {
 
 fn call(machines: &Machines, service: &str, target: &str, path: &str, request: &Value) -> Result<()> {
     machines.write(LAPTOP, Path::new("/srv/request.json"), &request.to_string())?;
+    let body = if request.is_null() { "" } else { "--data-binary @/srv/request.json" };
     let line = format!(
         "curl -sS --fail-with-body -H 'Content-Type: application/x-amz-json-1.1' -H '{target}' --aws-sigv4 aws:amz:us-east-1:{service} \
-         --user made:up --data-binary @/srv/request.json http://127.0.0.1:4566/{path}"
+         --user made:up {body} http://127.0.0.1:4566/{path}"
     );
     machines.run(LAPTOP, &line).map(drop)
 }
@@ -72,7 +73,8 @@ fn start_callers(machines: &Machines) -> Result<()> {
         "FunctionName": "function", "Role": ROLE, "PackageType": "Image", "Code": { "ImageUri": IMAGE }, "Timeout": 600,
         "ImageConfig": { "EntryPoint": ["sh", "-c"], "Command": [script("function")] },
     });
-    for (path, request) in [("", function), ("/function/invocations", json!({}))] {
+    // A new function is pending until its client has read it.
+    for (path, request) in [("", function), ("/function", Value::Null), ("/function/invocations", json!({}))] {
         call(machines, "lambda", "X-Amz-Invocation-Type: Event", &format!("2015-03-31/functions{path}"), &request)?;
     }
     let buildspec = json!({ "version": 0.2, "phases": { "build": { "commands": [script("build")] } } });

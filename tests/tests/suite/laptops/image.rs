@@ -176,6 +176,8 @@ async fn file_systems_functions_and_builds_work_in_drydocks_own_image() -> Resul
         "FunctionName": "echo", "Role": role, "Runtime": "provided.al2023", "Handler": "a", "Timeout": 60, "Code": { "ZipFile": code },
     });
     laptop.rest("lambda", "/2015-03-31/functions", &function)?;
+    // A new function is pending until its client has read it.
+    laptop.post("lambda", "/2015-03-31/functions/echo", "--get", "")?;
     let invoke = |event: u8| laptop.rest("lambda", "/2015-03-31/functions/echo/invocations", &json!(event));
     assert_eq!(invoke(42)?, 42);
     assert_eq!(invoke(0)?["errorType"], "Cut");
