@@ -3,11 +3,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use drydock_client::load::account::{Resource, adapt_definition, adapt_service, is_on_fargate};
 use drydock_model::capacity::is_fargate;
 use drydock_proto::ecs::CpuArchitecture;
 use drydock_simulator::rehearsal::scenario::{InstanceGroup, Scenario, Serves};
 use drydock_simulator::rehearsal::{ARCHITECTURE, ARM64, Materials, complete_providers, request_of, scope};
+use drydock_stand_ins::adapt::{Resource, adapt_definition, adapt_service, is_on_fargate};
 
 use super::connectors;
 use super::live::{Live, drop_hardware_needs};

@@ -7,10 +7,8 @@ mod trial;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-pub(super) use aws_services::drop_hardware_needs;
 use drydock_client::failure::Failure;
 use drydock_client::load::Shape;
-use drydock_client::load::account::is_on_fargate;
 use drydock_client::load::request::{SERVICE, TASK_DEFINITION, from_text};
 use drydock_client::output::{Format, document};
 use drydock_model::capacity::is_fargate;
@@ -23,6 +21,7 @@ use drydock_proto::elasticloadbalancingv2::{
 };
 use drydock_simulator::rehearsal::scenario::{self, Begin, InstanceGroup, Scenario, Serves, TargetGroup};
 use drydock_simulator::rehearsal::{ARCHITECTURE, ARM64, DEREGISTRATION_DELAY, Materials};
+use drydock_stand_ins::adapt::is_on_fargate;
 use futures_util::future::{try_join3, try_join4};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -30,6 +29,8 @@ use serde::de::DeserializeOwned;
 use super::managed::Managed;
 use super::origin::{Origin, in_parallel};
 use super::policies::Policies;
+
+pub(super) use aws_services::drop_hardware_needs;
 
 /// The attribute that names an instance's zone.
 const ZONE: &str = "ecs.availability-zone";

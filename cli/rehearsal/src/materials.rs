@@ -5,11 +5,12 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use drydock_client::load::request::{DAEMON_TASK_DEFINITION, SERVICE, TASK_DEFINITION};
-use drydock_client::load::{LoadError, Loaded, Source, account, load};
+use drydock_client::load::{LoadError, Loaded, Source, load};
 use drydock_proto::ecs::RegisterTaskDefinitionRequest;
 use drydock_simulator::rehearsal::Materials;
 use drydock_simulator::rehearsal::check::labels;
 use drydock_simulator::rehearsal::scenario::Scenario;
+use drydock_stand_ins::adapt;
 
 /// Reads all of them, those of later deployments, too.
 ///
@@ -63,7 +64,7 @@ pub(super) fn definition(file: &Path) -> Result<RegisterTaskDefinitionRequest, L
 /// # Errors
 /// What is wrong, with its place.
 pub fn check_definition(request: &RegisterTaskDefinitionRequest, source: &Source) -> Result<(), LoadError> {
-    account::check_definition(request, source)?;
+    adapt::check_definition(request, source)?;
     for (at, container) in request.container_definitions.iter().enumerate() {
         if let Err(wrong) = labels(container) {
             return Err(source.wrong([(format!("containerDefinitions[{at}].dockerLabels").as_str(), wrong.as_str())]));

@@ -6,9 +6,8 @@ use std::path::Path;
 
 use drydock_client::client::{Client, Kind};
 use drydock_client::failure::Failure;
-use drydock_client::load::account::{Change, Exists, Resource};
 use drydock_client::load::request::SERVICE;
-use drydock_client::load::{Loaded, Source, account, load};
+use drydock_client::load::{Loaded, Source, load};
 use drydock_client::options::{CLUSTER_DEFAULT, Options};
 use drydock_client::output::words::name_of;
 use drydock_client::output::{Format, document, print};
@@ -25,6 +24,7 @@ use drydock_proto::elasticloadbalancingv2::DescribeTargetGroupsInput;
 use drydock_proto::logs::DescribeLogGroupsRequest;
 use drydock_proto::secretsmanager::DescribeSecretRequest;
 use drydock_proto::ssm::GetParameterRequest;
+use drydock_stand_ins::adapt::{Change, Exists, Resource, adapt_definition, adapt_service, is_on_fargate};
 use serde::Serialize;
 use serde_json::{Value, json};
 
@@ -65,8 +65,7 @@ pub(super) async fn run(arguments: &Arguments) -> Result<(), Failure> {
 async fn definition(target: &Target, file: &Path, arguments: &Arguments) -> Result<Adapted, Failure> {
     let (loaded, mut request) = plan::definition(file, &arguments.start_image)?;
     plan::check_containers("images", &arguments.start_image, &[&request])?;
-    let changes =
-        target.adapt(&mut request, |request, exists| account::adapt_definition(request, &arguments.env, exists));
+    let changes = target.adapt(&mut request, |request, exists| adapt_definition(request, &arguments.env, exists));
     let changes = changes.await?;
     let mut original = loaded.request;
     // `task-definition register` leaves this out by itself.
@@ -86,7 +85,7 @@ async fn service(target: &mut Target, file: &Path) -> Result<Adapted, Failure> {
             changes.push(format!("the service runs in the cluster {chosen}, which has the container instances").into());
         }
     }
-    changes.extend(target.adapt(&mut request, account::adapt_service).await?);
+    changes.extend(target.adapt(&mut request, adapt_service).await?);
     Ok(adapted(&source, &json!(original), &json!(request), changes))
 }
 
@@ -107,7 +106,7 @@ fn adapted(source: &Source, before: &Value, after: &Value, changes: Vec<Change>)
 /// container instances there, and gets the default cluster.
 async fn cluster_for(client: &Client, request: &CreateServiceRequest) -> Result<Cluster, Failure> {
     let name = Some(name_of(request.cluster())).filter(|name| !name.is_empty()).unwrap_or(CLUSTER_DEFAULT);
-    let on_fargate = account::is_on_fargate(request);
+    let on_fargate = is_on_fargate(request);
     match active_cluster(client, name).await? {
         Some(cluster) if on_fargate || !cluster.tags.iter().any(|tag| tag.key() == STAND_IN) => return Ok(cluster),
         // An update need not repeat the launch type.

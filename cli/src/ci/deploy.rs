@@ -13,7 +13,9 @@ use drydock_commands::task_definition;
 use drydock_explain::failure::{cause, failure_lines};
 use drydock_local::up::console::Console;
 use drydock_proto::control::TaskFailure;
-use drydock_proto::ecs::{LoadBalancer, LoadBalancerList, RegisterTaskDefinitionRequest, Service, Task, UpdateServiceRequest};
+use drydock_proto::ecs::{
+    LoadBalancer, LoadBalancerList, RegisterTaskDefinitionRequest, Service, Task, UpdateServiceRequest,
+};
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 

@@ -16,7 +16,6 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use clap::Args;
-use drydock_local::temporary::Cluster;
 use drydock_client::client::Kind;
 use drydock_client::context::Context;
 use drydock_client::failure::{EXIT_INTERRUPTED, Failure};
@@ -25,6 +24,7 @@ use drydock_client::output::Screen;
 use drydock_client::runtime::stop_signal;
 use drydock_commands::findings::Gate;
 use drydock_explain::findings::{self, Detail};
+use drydock_local::temporary::Cluster;
 use drydock_local::up::Runtime;
 use drydock_local::up::console::Console;
 use drydock_proto::control::CheckRequest;

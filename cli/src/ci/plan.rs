@@ -4,9 +4,8 @@
 use std::path::Path;
 
 use drydock_client::failure::Failure;
-use drydock_client::load::account::{Change, Resource};
 use drydock_client::load::request::{SERVICE, TASK_DEFINITION};
-use drydock_client::load::{LoadError, Loaded, Source, account, load};
+use drydock_client::load::{LoadError, Loaded, Source, load};
 use drydock_client::output::words::name_of;
 use drydock_client::service_flags::CreateFlags;
 use drydock_model::requests::services as rules;
@@ -15,6 +14,7 @@ use drydock_proto::ecs::{
     DeploymentControllerType, DeploymentStrategy, NetworkMode, RegisterTaskDefinitionRequest, ThresholdConfiguration,
     ThresholdType,
 };
+use drydock_stand_ins::adapt::{self, Change, Resource};
 
 use super::Arguments;
 use super::expected::Expected;
@@ -77,7 +77,7 @@ pub fn read(arguments: &Arguments) -> Result<Plan, Failure> {
         let (loaded, mut request) = definition(file, &arguments.start_image)?;
         plan.notes.extend(loaded.notes);
         fit_to_one_machine(&mut request);
-        let changes = account::adapt_definition(&mut request, &arguments.env, &mut |one| is_on_this_machine(&one));
+        let changes = adapt::adapt_definition(&mut request, &arguments.env, &mut |one| is_on_this_machine(&one));
         plan.notes.extend(changes.iter().map(|change| note(file, change)));
         plan.definitions.push(Definition { changed: with_images(&request, &arguments.image), request });
     }
@@ -91,7 +91,7 @@ pub fn read(arguments: &Arguments) -> Result<Plan, Failure> {
         let (mut request, mut changes) = completed(&request);
         // The target groups of --get have no alternates to which traffic could shift.
         if answers.iter().any(|answer| answer.service == request.service_name()) {
-            changes.extend(account::make_rolling(&mut request));
+            changes.extend(adapt::make_rolling(&mut request));
         }
         add_breaker(&mut request, arguments.service.len() == 1);
         plan.notes.extend(changes.iter().map(|change| note(file, change)));
@@ -119,7 +119,7 @@ pub(super) fn definition(
     let loaded = load::<RegisterTaskDefinitionRequest>(file, TASK_DEFINITION)?;
     // The images come first, because the file may have a placeholder that isn't a valid name.
     let request = with_images(&loaded.request, images).unwrap_or_else(|| loaded.request.clone());
-    account::check_definition(&request, &loaded.source)?;
+    adapt::check_definition(&request, &loaded.source)?;
     Ok((loaded, request))
 }
 
@@ -158,7 +158,7 @@ fn check_service(request: &CreateServiceRequest, source: &Source) -> Result<(), 
 fn completed(request: &CreateServiceRequest) -> (CreateServiceRequest, Vec<Change>) {
     let mut whole = request.clone();
     CreateFlags::default().merge(None, &mut whole);
-    let changes = account::adapt_service(&mut whole, &mut |one| is_on_this_machine(&one));
+    let changes = adapt::adapt_service(&mut whole, &mut |one| is_on_this_machine(&one));
     (whole, changes)
 }
 

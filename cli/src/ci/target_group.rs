@@ -5,12 +5,12 @@ use drydock_client::balancers;
 use drydock_client::client::Kind;
 use drydock_client::context::Context;
 use drydock_client::failure::Failure;
-use drydock_client::load::account::refresh_empty_lists;
 use drydock_proto::ecs::{LoadBalancer, RegisterTaskDefinitionRequest};
 use drydock_proto::elasticloadbalancingv2::{
     CreateListenerInput, CreateLoadBalancerInput, CreateTargetGroupInput, DescribeTargetHealthInput, Matcher,
     ModifyTargetGroupAttributesInput, ProtocolEnum, TargetGroupAttribute, TargetHealthStateEnum, TargetTypeEnum,
 };
+use drydock_stand_ins::adapt::refresh_empty_lists;
 
 use super::expected::Expected;
 

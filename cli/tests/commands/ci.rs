@@ -3,10 +3,11 @@
 
 use std::path::Path;
 
-use drydock_client::load::account::{Resource, adapt_definition, adapt_service};
 use drydock_model::requests::services::create_service;
 use drydock_model::task_definition::validate_registration;
 use drydock_proto::ecs::{CreateServiceRequest, RegisterTaskDefinitionRequest};
+use drydock_stand_ins::adapt::{Resource, adapt_definition, adapt_service};
+use drydock_stand_ins::{Need, Shape, plain_value};
 use serde_json::{Value, from_value, json};
 
 use crate::fake::{Ran, command};
@@ -92,15 +93,17 @@ fn a_container_does_without_what_does_not_exist() {
     let secret = |name: &str, from: &str| json!({ "name": name, "valueFrom": from });
     let secrets = [secret("TOKEN", "/away"), secret("KEY", "/here"), secret("OWN", "/here")];
     let log = |driver: &str, options: Value, secrets: &[Value]| json!({ "logConfiguration": { "logDriver": driver, "options": options, "secretOptions": secrets } });
+    let need = Need { names: vec!["TOKEN".into(), "/away".into()], shape: Shape::Text };
+    let token = plain_value("us-east-1", "000000000000", "ssm./away", &need).as_str().unwrap().to_owned();
     let group = json!({ "awslogs-group": "/ecs/web", "awslogs-region": "eu-west-1" });
     for (container, pointer, expected) in [
         (json!({ "environment": [] }), "/environment", json!([variable("KEY", "k")])),
         (json!({ "environment": [variable("KEY", "old")] }), "/environment", json!([variable("KEY", "k")])),
-        (json!({ "secrets": secrets }), "/environment", json!([variable("TOKEN", "made-up"), variable("KEY", "k")])),
+        (json!({ "secrets": secrets }), "/environment", json!([variable("TOKEN", &token), variable("KEY", "k")])),
         (json!({ "secrets": secrets }), "/secrets", json!([secret("OWN", "/here")])),
         (json!({ "mountPoints": [] }), "/mountPoints", json!([])),
         (log("awslogs", group, &[]), "/logConfiguration/options/awslogs-create-group", json!("true")),
-        (log("awsfirelens", json!({}), &secrets[..1]), "/logConfiguration/options", json!({ "TOKEN": "made-up" })),
+        (log("awsfirelens", json!({}), &secrets[..1]), "/logConfiguration/options", json!({ "TOKEN": &token })),
         (log("splunk", json!({ "splunk-url": "u" }), &secrets[..1]), "/logConfiguration", Value::Null),
     ] {
         let adapted = adapted_container(container.clone());

@@ -19,7 +19,9 @@ def test_the_described_files_of_an_application_are_deployed(drydock: Cluster, de
     created = drydock.deploy(described / "service.json", env={"TOKEN": "t"})
     assert (created["runningCount"], created["launchType"]) == (2, "FARGATE")
     [api] = registered(drydock, created)["containerDefinitions"]
-    assert {one["name"]: one["value"] for one in api["environment"]} == {"TOKEN": "t", "DB_PASSWORD": "made-up"}
+    variables = {one["name"]: one["value"] for one in api["environment"]}
+    assert variables.pop("DB_PASSWORD").startswith("Pw1-")
+    assert variables == {"TOKEN": "t"}
     assert "service.json: left out serviceRegistries" in capsys.readouterr().out
 
     updated = drydock.deploy(described / "service.json", images={"api": "shop:2"})

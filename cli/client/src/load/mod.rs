@@ -2,10 +2,9 @@
 //!
 //! The file is first read into a tree whose every value knows its line and column ([`tree`], by [`json`] or [`yaml`]),
 //! then unwrapped and freed of read-only members ([`request`]), then read into the generated type by a serde
-//! [`deserialize`]r over the tree. [`account`] adapts requests that were written for an AWS account. Nothing here talks to a
+//! [`deserialize`]r over the tree. Nothing here talks to a
 //! controller: what fails here has changed nothing.
 
-pub mod account;
 pub mod blame;
 pub mod complaint;
 pub mod deserialize;

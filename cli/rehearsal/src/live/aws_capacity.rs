@@ -3,12 +3,12 @@
 
 use std::collections::BTreeSet;
 
-use drydock_client::load::account::is_on_fargate;
 use drydock_proto::ecs::{
     Attribute, ContainerInstance, LaunchType, ManagedScalingStatus, PlacementConstraint, PlacementConstraintType,
 };
 use drydock_simulator::rehearsal::scenario::{InstanceGroup, Serves};
 use drydock_simulator::rehearsal::units::Dollars;
+use drydock_stand_ins::adapt::is_on_fargate;
 use serde::Deserialize;
 use serde_json::json;
 

@@ -3,7 +3,6 @@
 
 use std::collections::BTreeMap;
 
-use drydock_client::load::account::is_on_fargate;
 use drydock_model::deployment::strategy;
 use drydock_proto::ecs::{
     CreateServiceRequest, DeploymentControllerType, DeploymentStrategy, LaunchType, RegisterTaskDefinitionRequest,
@@ -11,6 +10,7 @@ use drydock_proto::ecs::{
 };
 use drydock_simulator::rehearsal::scenario::Scenario;
 use drydock_simulator::rehearsal::{ARCHITECTURE, Materials};
+use drydock_stand_ins::adapt::is_on_fargate;
 
 use super::Live;
 use crate::aws::{Aws, region_of};

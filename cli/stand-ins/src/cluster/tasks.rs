@@ -1,18 +1,13 @@
 //! Clusters, and whatever tasks need in order to start.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use drydock_client::client::{Kind as Call, refused};
 use drydock_client::failure::Failure;
 use drydock_cloudformation::placeholder;
 use drydock_kit::authorization::Arn;
 use drydock_model::arn::is_region_name;
-use drydock_model::requests::parameters::secret_reference;
 use drydock_proto::control::assets_client::AssetsClient;
 use drydock_proto::control::{AssetLocation, UploadAssetRequest};
-use drydock_proto::ecs::{
-    ContainerDefinition, CreateClusterRequest, DescribeClustersRequest, LogDriver, TaskDefinition,
-};
+use drydock_proto::ecs::{CreateClusterRequest, DescribeClustersRequest, TaskDefinition};
 use drydock_proto::logs::{CreateLogGroupRequest, DescribeLogGroupsRequest};
 use drydock_proto::ssm::ParameterType;
 use serde_json::Value;
@@ -20,78 +15,18 @@ use tonic::transport::Channel;
 use tonic::{Extensions, Request, Status};
 
 use super::{DESCRIPTION, Visit, some};
-use crate::kind::{Kind, Literal, StandIn, belongs_to_aws};
+use crate::kind::{Kind, Literal, StandIn};
 use crate::ledger::Invention;
 use crate::need::{Need, Shape};
+use crate::task_needs::{Needs, content, parameter_and_selector};
 use crate::values::{Slot, text_of};
 
 /// The versions that a parameter keeps. A task that reads a later one fails.
 const VERSIONS_MAX: i64 = 100;
 
-/// What the containers of a definition read.
-#[derive(Debug, Default, PartialEq, Eq)]
-struct Needs<'a> {
-    /// By their ARNs or names: the variables that get each key. The empty key is the whole value.
-    secrets: BTreeMap<&'a str, BTreeMap<&'a str, Vec<String>>>,
-    /// By their names or ARNs: the variables that get them.
-    parameters: BTreeMap<&'a str, Vec<String>>,
-    files: BTreeSet<&'a str>,
-    /// With their regions, if they have any.
-    log_groups: BTreeSet<(&'a str, &'a str)>,
-}
-
-impl<'a> Needs<'a> {
-    fn add_value(&mut self, variable: &str, from: &'a str) {
-        let variables = match Literal::of(from) {
-            _ if let Some((secret, _)) = secret_reference(from) => {
-                self.secrets.entry(secret).or_default().entry("").or_default()
-            }
-            Some(Literal { kind: Kind::Secret, tail, .. }) => {
-                let key = tail.split(':').nth(1).unwrap_or_default();
-                self.secrets.entry(&from[..from.len() - tail.len()]).or_default().entry(key).or_default()
-            }
-            _ if belongs_to_aws(from) => return,
-            _ => self.parameters.entry(from).or_default(),
-        };
-        variables.push(variable.to_owned());
-    }
-
-    fn add(&mut self, container: &'a ContainerDefinition) {
-        let log = container.log_configuration.as_ref();
-        for secret in container.secrets.iter().chain(log.into_iter().flat_map(|log| &log.secret_options)) {
-            self.add_value(secret.name(), secret.value_from());
-        }
-        if let Some(login) = container.repository_credentials.as_ref().map(|login| login.credentials_parameter())
-            && Kind::of_literal(login) == Some(Kind::Secret)
-        {
-            self.secrets.entry(login).or_default().extend([("username", Vec::new()), ("password", Vec::new())]);
-        }
-        let router =
-            container.firelens_configuration.as_ref().and_then(|router| router.options.get("config-file-value"));
-        self.files
-            .extend(container.environment_files.iter().map(|file| file.value()).chain(router.map(String::as_str)));
-        if let Some(log) = log.filter(|log| log.log_driver() == LogDriver::Awslogs) {
-            let option = |name: &str| log.options.get(name).map_or("", String::as_str);
-            if option("awslogs-create-group") != "true" {
-                self.log_groups.insert((option("awslogs-group"), option("awslogs-region")));
-            }
-        }
-    }
-}
-
-/// A secret's value, with the keys that are read.
-fn content(keys: BTreeMap<&str, Vec<String>>) -> Need {
-    let whole = keys.get("").cloned().unwrap_or_default();
-    let named = keys.into_iter().filter(|(key, _)| !key.is_empty());
-    let fields: BTreeMap<String, Need> =
-        named.map(|(key, names)| (key.to_owned(), Need { names, shape: Shape::Text })).collect();
-    Need { names: whole, shape: if fields.is_empty() { Shape::Text } else { Shape::Object(fields) } }
-}
-
 impl Visit<'_> {
     pub(crate) async fn supply_tasks(&mut self, definition: &TaskDefinition) -> Result<bool, Failure> {
-        let mut needs = Needs::default();
-        definition.container_definitions.iter().for_each(|container| needs.add(container));
+        let needs = Needs::of(&definition.container_definitions);
         let home = self.scope.region.clone();
         for (arn, keys) in needs.secrets {
             let Some(name) = Kind::Secret.name_in(arn) else { continue };
@@ -134,12 +69,7 @@ impl Visit<'_> {
     }
 
     async fn supply_parameter(&mut self, from: &str, names: Vec<String>) -> Result<(), Failure> {
-        let selector =
-            Literal::of(from).map_or_else(|| from.find(':').map_or("", |at| &from[at..]), |literal| literal.tail);
-        let Some(name) = Kind::Parameter.name_in(&from[..from.len() - selector.len()]).filter(|name| name != "arn")
-        else {
-            return Ok(());
-        };
+        let Some((name, selector)) = parameter_and_selector(from) else { return Ok(()) };
         let need = Need { names, shape: Shape::Text };
         let parameter = self.fill(&format!("ssm.{name}"), Kind::Parameter, None, &name, Some(&need)).await?;
         if let Ok(version) = selector.trim_start_matches(':').parse::<i64>()
@@ -232,19 +162,5 @@ impl Visit<'_> {
 
     pub(super) async fn create_log_group(&self, name: &str) -> Result<(), Failure> {
         self.write(CreateLogGroupRequest { log_group_name: some(name), ..Default::default() }).await.map(drop)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_parameter_that_refers_to_a_secret_needs_that_secret() {
-        let mut needs = Needs::default();
-        needs.add_value("TOKEN", "/aws/reference/secretsmanager/shop/token");
-        needs.add_value("IMAGE", "/aws/service/ecs/image");
-        let secrets = [("shop/token", [("", vec!["TOKEN".to_owned()])].into())].into();
-        assert_eq!(needs, Needs { secrets, ..Needs::default() });
     }
 }

@@ -1,6 +1,7 @@
 //! Adapts task definitions and services that were written for an AWS account to a cluster that lacks the account's resources.
 //! `drydock ci`, rehearsals and the pytest plugin all use it, and differ only in which resources exist. No IO.
 
+use drydock_client::load::{LoadError, Source};
 use drydock_model::awslogs::Awslogs;
 use drydock_model::capacity::is_fargate;
 use drydock_model::deployment::strategy;
@@ -14,10 +15,7 @@ use drydock_proto::ecs::{
     LaunchType, LogDriver, RegisterTaskDefinitionRequest,
 };
 
-use super::{LoadError, Source};
-
-/// The value of a secret that doesn't exist, unless a variable of its name is given.
-const MADE_UP: &str = "made-up";
+use crate::task_needs::Needs;
 
 /// Something outside a request that the request refers to.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -95,9 +93,11 @@ pub fn adapt_definition(
     exists: Exists<'_>,
 ) -> Vec<Change> {
     let mut changes = Vec::new();
+    let original = request.container_definitions.clone();
+    let needs = Needs::of(&original);
     for container in &mut request.container_definitions {
-        adapt_variables(container, variables, exists, &mut changes);
-        adapt_logging(container, exists, &mut changes);
+        adapt_variables(container, variables, &needs, exists, &mut changes);
+        adapt_logging(container, &needs, exists, &mut changes);
         let name = container.name().to_owned();
         let credentials = &mut container.repository_credentials;
         if credentials.take_if(|one| !exists(Resource::Secret(one.credentials_parameter().to_owned()))).is_some() {
@@ -120,6 +120,7 @@ pub fn adapt_definition(
 fn adapt_variables(
     container: &mut ContainerDefinition,
     variables: &[(String, String)],
+    needs: &Needs<'_>,
     exists: Exists<'_>,
     changes: &mut Vec<Change>,
 ) {
@@ -127,10 +128,10 @@ fn adapt_variables(
     container.secrets.retain(|secret| !variables.iter().any(|(given, _)| given == secret.name()));
     let missing = container.secrets.extract_if(.., |secret| !exists(Resource::Secret(secret.value_from().to_owned())));
     for secret in missing.collect::<Vec<_>>() {
-        let secret = secret.name();
-        let text = format!("the secret {secret} of {name} is {MADE_UP:?}");
+        let (secret, value) = (secret.name(), needs.plain_text(secret.value_from()));
+        let text = format!("the secret {secret} of {name} is {value:?}");
         changes.push(Change { text, remedy: Some(format!("--env {secret}=VALUE sets another")) });
-        set(container, secret, MADE_UP);
+        set(container, secret, &value);
     }
     variables.iter().for_each(|(name, value)| set(container, name, value));
     if removes(&mut container.environment_files, |file| !exists(Resource::Object(file.value().to_owned()))) {
@@ -144,7 +145,12 @@ fn set(container: &mut ContainerDefinition, name: &str, value: &str) {
     container.environment.push(KeyValuePair { name: Some(name.to_owned()), value: Some(value.to_owned()) });
 }
 
-fn adapt_logging(container: &mut ContainerDefinition, exists: Exists<'_>, changes: &mut Vec<Change>) {
+fn adapt_logging(
+    container: &mut ContainerDefinition,
+    needs: &Needs<'_>,
+    exists: Exists<'_>,
+    changes: &mut Vec<Change>,
+) {
     let name = container.name().to_owned();
     if let Some(router) = &mut container.firelens_configuration
         && router.options.get("config-file-type").is_some_and(|kind| kind == "s3")
@@ -166,8 +172,9 @@ fn adapt_logging(container: &mut ContainerDefinition, exists: Exists<'_>, change
     let missing: Vec<_> = missing.collect();
     if log.log_driver() == LogDriver::Awsfirelens {
         for secret in missing {
-            changes.push(format!("the log option {} of {name} is {MADE_UP:?}", secret.name()).into());
-            log.options.insert(secret.name().to_owned(), MADE_UP.to_owned());
+            let value = needs.plain_text(secret.value_from());
+            changes.push(format!("the log option {} of {name} is {value:?}", secret.name()).into());
+            log.options.insert(secret.name().to_owned(), value);
         }
     } else if !missing.is_empty() {
         // Docker's own drivers connect before the container starts, and a made-up token would be refused.
