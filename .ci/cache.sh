@@ -4,8 +4,28 @@
 # and only files whose content differs get a new time.
 # shellcheck shell=bash
 
-# Cargo never removes outdated files, so a target folder of more than this many GiB is deleted.
-target_max_gib=40
+# Cargo never removes outdated builds, so the least recently used ones beyond this many MiB are deleted. Tools don't count.
+builds_max_mib=$((30 * 1024))
+
+# builds_in PROFILE: prints times of use, each with a folder that can be deleted alone. That is an incremental state, or a unit's
+# artifacts together with its fingerprint, which Cargo reads whenever it needs the unit.
+builds_in() {
+    find "$1/build" -mindepth 2 -maxdepth 2 -printf '%T@ %p\n'
+    find "$1/build" -mindepth 4 -maxdepth 4 -path '*/fingerprint/*' -printf '%A@ %h\n' | sed 's|/fingerprint$||'
+    [ ! -d "$1/incremental" ] || find "$1/incremental" -mindepth 1 -maxdepth 1 -printf '%T@ %p\n'
+}
+
+drop_old_builds() {
+    local profiles profile
+    mapfile -t profiles < <(find target -maxdepth 4 -name .cargo-build-lock -printf '%h\n')
+    [ ${#profiles[@]} != 0 ] || return 0
+    # du counts a folder that is listed twice, or a file with several links, only at its first place, which is its latest use.
+    for profile in "${profiles[@]}"; do builds_in "$profile"; done | LC_ALL=C sort -rn | cut -d ' ' -f 2- | tr '\n' '\0' |
+        du --summarize --block-size=1K --files0-from=- | awk -F '\t' -v max=$((builds_max_mib * 1024)) '(kib += $1) > max { print $2 }' |
+        xargs --no-run-if-empty -d '\n' rm -rf --one-file-system
+    # Linux records a file's access only once a day, unless the file has changed since. This counts as a change, but not for Cargo.
+    find "${profiles[@]/%//build}" -mindepth 4 -maxdepth 4 -path '*/fingerprint/*' -exec chmod u+r {} +
+}
 
 # Changes to the copy, unless there can be no cache. The lock is file descriptor 8, and lasts as long as the run.
 enter_cache() {
@@ -25,9 +45,6 @@ enter_cache() {
     cd "$cache/tree" || exit
     # Interrupted runs leave the folders of their tests behind.
     rm -rf --one-file-system target/tmp
-    if [ -d target ] && [ "$(du -s --block-size=1G target | cut -f1)" -gt "$target_max_gib" ]; then
-        echo "The cache's target folder has grown past $target_max_gib GiB, and is deleted."
-        rm -rf --one-file-system target
-    fi
+    [ ! -d target ] || drop_old_builds
     echo "Building in $PWD"
 }
