@@ -29,6 +29,15 @@ packages() {
         .ci/with-engine "$hook_tools/bin/pytest" --quiet -p no:cacheprovider tests/packages
 }
 
+# The only test of the packages that depends on the texts of the pages. It doesn't need the optimized program.
+packaged_manual() {
+    build_tests
+    install_hook_tools
+    cli/package/make --quick --program "$program" --out "$scratch/manual" archive
+    DRYDOCK_TEST_PACKAGES=$scratch/manual "$hook_tools/bin/pytest" --quiet -p no:cacheprovider \
+        tests/packages/test_integrations.py::test_no_link_of_the_packaged_manual_is_dead
+}
+
 guest() {
     install_guest
     make_packages
@@ -85,17 +94,24 @@ lint_scripts() {
     mapfile -t shell < <(xargs -d '\n' awk 'FILENAME ~ /\.sh$/ || /^#!.*[\/ ](ba)?sh( |$)/ { print FILENAME } { nextfile }' <<<"$files")
     ruff format --config .ci/ruff.toml --check clients/python .ci
     ruff check --config .ci/ruff.toml "${python[@]}"
-    mypy --strict --ignore-missing-imports --follow-imports=silent --cache-dir target/clients-cache/mypy "${sources[@]}"
+    # Otherwise the folder proto/yaml would be taken for the package yaml.
+    mypy --strict --no-namespace-packages --ignore-missing-imports --follow-imports=silent --cache-dir target/clients-cache/mypy "${sources[@]}"
     if [ "$mode" = gate ] && ! command -v shellcheck >/dev/null; then
         echo "The lint of shell scripts needs shellcheck" >>"$scratch/unmet"
     else
         shellcheck --external-sources "${shell[@]}"
     fi
-    diff <(printf '%s\n' "${all_parts[@]}") <(sed -n 's/^ \{10\}- //p' .github/workflows/full.yml) ||
-        { echo "The workflow needs a job for each part." && return 1; }
+    python3 .ci/pages.py "$scratch" check
+    diff <(printf '%s\n' "${all_parts[@]}" | grep -vx samples) <(sed -n 's/^ \{10\}- //p' .github/workflows/full.yml) ||
+        { echo "The workflow needs a job for each part, except for the samples from outside the repository." && return 1; }
     # shellcheck disable=SC2016
     diff <(printf '%s\n' "${all_parts[@]}" | sort) <(sed -n '/^| part |/,/^$/s/^| \(`[^|]*\)|.*/\1/p' CONTRIBUTING.md | grep -o '[a-z-]\+' | sort) ||
         { echo "CONTRIBUTING.md must describe each part." && return 1; }
+}
+
+test_scripts() {
+    install_plugin_tools
+    "$plugin_tools/bin/pytest" --quiet -p no:cacheprovider .ci/tests
 }
 
 dependencies() {
@@ -116,6 +132,7 @@ all_lints() {
     install_linters
     actionlint .github/workflows/*.yml
     lint_scripts
+    test_scripts
     dependencies
     clippy --all-features
     # With the examples, dependencies have the features that they had for clippy, and aren't checked again.

@@ -1,12 +1,15 @@
 # Sourced by .ci/run: what a test may declare as `#[ignore = "needs NAME"]`, and the variables by which it finds those things.
 # has_NAME says whether a need is met. If it isn't, install_NAME of tools.sh is tried.
-# shellcheck shell=bash disable=SC2154
+# shellcheck shell=bash disable=SC2034,SC2154
 
 shared=$(dirname "$checkout")/shared
+export DRYDOCK_TEST_SAMPLES=${DRYDOCK_TEST_SAMPLES:-$shared}
 export DRYDOCK_TEST_DEFINITIONS=${DRYDOCK_TEST_DEFINITIONS:-$shared/task-definitions}
 export DRYDOCK_TEST_OUTCOMES=${DRYDOCK_TEST_OUTCOMES:-$PWD/tests/definitions.txt}
-export DRYDOCK_TEST_STACKS=${DRYDOCK_TEST_STACKS:-$shared/stacks}
-export DRYDOCK_TEST_RELEASED=${DRYDOCK_TEST_RELEASED:-$shared/released}
+export DRYDOCK_TEST_STACKS=${DRYDOCK_TEST_STACKS:-$PWD/tests/stacks}
+export DRYDOCK_TEST_RELEASED=${DRYDOCK_TEST_RELEASED:-$PWD/$released}
+# A release that is here needn't be built.
+built_releases=$shared/released
 export DRYDOCK_TEST_STACK=${DRYDOCK_TEST_STACK:-$(git -C "$checkout" rev-parse HEAD 2>/dev/null || echo tf-web-public)}
 export DRYDOCK_TEST_PYTHON=$PWD/$plugin_tools/bin/python DRYDOCK_TEST_CDK=$PWD/$cdk/bin/python DRYDOCK_TEST_SAM=$PWD/$sam
 export DRYDOCK_TEST_PROVIDERS=$PWD/$terraform/plugins DRYDOCK_TEST_OPENTOFU=$PWD/$opentofu DRYDOCK_TEST_ENGINES=$engines_image
@@ -19,11 +22,15 @@ PATH+=:$PWD/target/cargo-nextest/bin:$PWD/$terragrunt/bin
 # The gate uses these if they are there, but they are too large to install for one test.
 left_to_full_run=(chromium)
 
-# Inputs that lie beside the checkout.
+# Other people's files, which lie beside the checkout. Only the part `samples` has tests that need them.
 has_definitions() { [ -d "$DRYDOCK_TEST_DEFINITIONS" ]; }
+has_samples() { [ -d "$DRYDOCK_TEST_SAMPLES" ]; }
+
+# The project's own stacks and releases. The releases' scripts come from this tree, so each run copies them again.
 has_stacks() { [ -d "$DRYDOCK_TEST_STACKS" ]; }
 has_releases() {
-    [ -d "$DRYDOCK_TEST_RELEASED" ] && type xz curl && has_boto3 && has_faketime && is_installed "$plugin_tools" "${plugin_packages[@]}"
+    [ -e "$scratch/releases-installed" ] && [ -d "$DRYDOCK_TEST_RELEASED" ] && type xz curl && has_boto3 && has_faketime &&
+        is_installed "$plugin_tools" "${plugin_packages[@]}"
 }
 
 # Rights.

@@ -17,6 +17,8 @@ DECLARATION = re.compile(r"full|(?:full; )?needs (?P<needs>[a-z0-9-]+(?:, [a-z0-
 REPORT = "report: "
 # The first row with one of a test's needs names its part.
 PARTS_BY_NEED = {
+    "definitions": "samples",
+    "samples": "samples",
     "current-docker": "current-engine",
     "opentofu": "opentofu",
     "cdk": "cdk",
@@ -29,6 +31,23 @@ PARTS_BY_NEED = {
     "docker": "docker",
 }
 MANUAL_MODULES = {"documents", "operations"}
+# The tests that read pages, by the starts of their names. Their records are separate from those of their parts. Records
+# have the pages that were really opened, so a missing row only makes an edit of its page repeat a whole part.
+READERS = (
+    "aws::every_answer_is_as_botocore_models_it",
+    "aws::terraform_applies_though_leaders_are_killed",
+    "buckets::the_aws_cli_copies_in_parts",
+    "documents::",
+    "from_aws::the_guides_policy",
+    "laptops::one_port::the_manuals_recipes_work",
+    "manual::",
+    "metrics::figures_rise_with_what_happens",
+    "operations::the_operators_page_works_as_typed",
+    "settings::every_setting_of_",
+    "stacks::templates::the_manual_lists_exactly_the_types_that_exist",
+    "throttle::tests::the_page_on_throttling",
+    "watching::figures_have_the_names_of_cloudwatch",
+)
 # The tests of containers in these modules depend on the engine's behaviour, and run on the current engine too.
 ENGINE_MODULES = {
     "builds",
@@ -51,6 +70,8 @@ ENGINE_MODULES = {
     "shared_ports",
     "targets",
 }
+# Many of its tests walk the whole tree.
+HOUSE = "drydock-tests::house"
 PROGRAMS_WITH_PROCESSES = {"drydock-tests::suite", "drydock-cli::cli", "drydock-controller::controller"}
 TESTS_ALONE = {
     # It starts a cluster for each page at once, which would starve the tests on other engines.
@@ -135,6 +156,13 @@ class Test:
             return "current-machines"
         return "current-data" if "engines" in self.needs else "current-engine"
 
+    def share(self, part: str) -> str:
+        """Name the tests of the part that run and are recorded together with this one."""
+        if part == "quick" and (self.program == HOUSE or self.name.startswith(READERS)):
+            # Together, these take only about a minute.
+            return "quick:pages"
+        return f"{part}:{self.name}" if self.name.startswith(READERS) else part
+
 
 def output_of(*command: str) -> str:
     """Run a command that must succeed."""
@@ -177,15 +205,17 @@ def read(folder: Path, known_needs: set[str], known_parts: set[str]) -> None:
         sys.exit(f"ENGINE_MODULES names {', '.join(sorted(stale))}, but no test of containers is there.")
     if stale := TESTS_ALONE - {test.name for test in tests}:
         sys.exit(f"TESTS_ALONE names {', '.join(sorted(stale))}, which is no test.")
+    if gone := [start for start in READERS if not any(test.name.startswith(start) for test in tests)]:
+        sys.exit(f"READERS names {', '.join(gone)}, with which no test's name starts.")
     (folder / "catalog.json").write_text(json.dumps([asdict(test) for test in tests]))
 
 
 def is_selected(test: Test, options: argparse.Namespace) -> bool:
     """Whether the command line asks for a test."""
     if options.gate:
-        return bool(test.needs) and not test.is_full
+        return bool(test.needs) and not test.is_full and test.part != options.except_part
     if options.part:
-        return options.part in (test.part, test.second_part)
+        return options.part in (test.part, test.second_part) and options.share in (None, test.share(options.part))
     return options.name in test.name
 
 
@@ -234,10 +264,12 @@ def main() -> None:
     """Carry out one step for tests.sh."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("folder", type=Path, help="the run's temporary folder")
-    parser.add_argument("step", choices=["read", "needs", "plan"])
+    parser.add_argument("step", choices=["read", "shares", "needs", "plan"])
     parser.add_argument("needs", nargs="*", help="the known needs for `read`, and the unmet ones for `plan`")
     parser.add_argument("--parts", nargs="*", default=[], help="the known parts, for `read`")
     parser.add_argument("--private-engines", action="store_true", help="tests of containers may run side by side")
+    parser.add_argument("--share", help="with --part, only the tests of this share")
+    parser.add_argument("--except-part", help="with --gate, not the tests of this part")
     selection = parser.add_mutually_exclusive_group()
     selection.add_argument("--gate", action="store_true", help="the gate's tests that `cargo test` leaves out")
     selection.add_argument("--part", help="the tests of a part")
@@ -252,7 +284,9 @@ def main() -> None:
         sys.exit("No test matches.")
     if options.part and options.part.startswith("current-"):
         tests = [replace(test, needs=[*test.needs, "current-docker"]) for test in tests]
-    if options.step == "needs":
+    if options.step == "shares":
+        print(*sorted({test.share(options.part) for test in tests}))
+    elif options.step == "needs":
         print(*sorted({need for test in tests for need in test.needs}))
     else:
         print(plan(options.folder, tests, set(options.needs), options.private_engines))

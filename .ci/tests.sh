@@ -41,7 +41,7 @@ run_selection() {
     runner=CARGO_TARGET_$(rustc --print host-tuple | tr 'a-z-' 'A-Z_')_RUNNER
     export TEST_RESULTS=$scratch/results TESTS_WITH_IMAGES=$scratch/with-images
     : >"$TEST_RESULTS"
-    env "$runner=.ci/run-test" cargo nextest run --run-ignored all --config-file "$scratch/nextest.toml" \
+    watching_pages env "$runner=.ci/run-test" cargo nextest run --run-ignored all --config-file "$scratch/nextest.toml" \
         --cargo-metadata "$scratch/metadata.json" --binaries-metadata "$scratch/binaries.json" || status=$?
     # A test that was killed has left no result, and counts as failed.
     awk -v count="$count" '$1 == 0 { passed++ } END { print passed + 0, count - passed; exit passed != count }' \

@@ -56,6 +56,8 @@ engines_image=drydock-engines:test
 current_docker=target/current-docker
 # A program with AWS's SDK for Go, whose source comes from Debian.
 go_client=target/go-client
+# The earlier releases: tests/released, with the program and the protos of each.
+released=target/released
 
 # need_package PROGRAM PACKAGE [OPTION]: installs the Debian package unless the program is there.
 need_package() {
@@ -315,6 +317,8 @@ install_releases() {
     install_faketime
     install_plugin_tools
     provide boto3
+    [ "$DRYDOCK_TEST_RELEASED" != "$PWD/$released" ] || tests/released/assemble "$checkout" "$built_releases"
+    touch "$scratch/releases-installed"
 }
 
 install_wireguard() {

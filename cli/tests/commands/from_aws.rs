@@ -318,13 +318,14 @@ fn only_resources_that_aws_reports_as_missing_are_hazards() {
 
 #[test]
 fn the_guides_policy_allows_exactly_the_calls() {
-    let operations = |text: &'static str| -> std::collections::BTreeSet<&str> {
+    fn operations(text: &str) -> std::collections::BTreeSet<&str> {
         let names = text.split(['"', ':']).filter(|name| name.bytes().all(|byte| byte.is_ascii_alphabetic()));
         names.filter(|name| ["Describe", "Get", "List"].iter().any(|verb| name.starts_with(verb))).collect()
-    };
+    }
     let calls = operations(include_str!("../../client/src/aws_cli/calls.rs"));
     assert!(calls.contains("DescribeServices"));
-    let guides =
-        [include_str!("../../../docs/guides/from-aws.md"), include_str!("../../../docs/guides/saved-account.md")];
-    assert_eq!(&operations(guides[0]) | &operations(guides[1]), calls);
+    let guides = ["from-aws", "saved-account"].map(|name| {
+        std::fs::read_to_string(format!("{}/../docs/guides/{name}.md", env!("CARGO_MANIFEST_DIR"))).unwrap()
+    });
+    assert_eq!(&operations(&guides[0]) | &operations(&guides[1]), calls);
 }

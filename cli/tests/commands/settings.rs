@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use super::fake::{Ran, command};
 
-const PAGE: &str = include_str!("../../../docs/reference/configuration.md");
+const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/configuration.md");
 /// No setting has this name.
 const NOBODY: &str = "?";
 /// Flags that aren't settings.
@@ -26,7 +26,8 @@ struct Row {
 
 /// The table below a heading: setting → row.
 fn table(heading: &str) -> BTreeMap<String, Row> {
-    let (_, section) = PAGE.split_once(&format!("\n## {heading}\n")).unwrap();
+    let page = std::fs::read_to_string(PAGE).unwrap();
+    let (_, section) = page.split_once(&format!("\n## {heading}\n")).unwrap();
     let lines = section.lines().take_while(|line| !line.starts_with("## ")).filter(|line| line.starts_with("| `"));
     let mut rows = BTreeMap::new();
     for line in lines {

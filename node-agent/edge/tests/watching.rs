@@ -192,7 +192,7 @@ async fn the_response_processing_time_ends_when_the_answer_begins() -> Result<()
 
 /// docs/operations/edge.md has every figure, with what it is.
 fn documented() -> Vec<String> {
-    let page = include_str!("../../../docs/operations/edge.md");
+    let page = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/operations/edge.md")).unwrap();
     let rows = page.lines().skip_while(|line| *line != "| metric | in CloudWatch |").skip(2);
     rows.map(|row| row.trim_matches(['|', ' ']).replace('`', "").replace(" | ", " ")).collect()
 }

@@ -155,7 +155,7 @@ fn the_templates_of_the_repository_agree() {
 }
 
 #[test]
-#[ignore = "full; needs stacks"]
+#[ignore = "full; needs samples"]
 fn the_shared_stacks_and_cases_agree() {
     assert!(compare(&samples::shared()).starts_with(&[Agreement::Accepted, Agreement::Refused]));
 }

@@ -69,8 +69,7 @@ pub(super) fn mutants(step: usize) -> Vec<Sample> {
 
 /// The templates in the folder `shared`.
 pub(super) fn shared() -> Vec<Sample> {
-    let stacks = PathBuf::from(std::env::var("DRYDOCK_TEST_STACKS").unwrap());
-    below(stacks.parent().unwrap())
+    below(Path::new(&std::env::var("DRYDOCK_TEST_SAMPLES").unwrap()))
 }
 
 /// The templates below a folder. A patch stands for the file `stack.yaml` above its own folder, with that patch applied.

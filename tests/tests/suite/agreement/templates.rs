@@ -109,7 +109,7 @@ async fn the_templates_of_the_repository_agree() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "full; needs stacks"]
+#[ignore = "full; needs samples"]
 async fn the_shared_stacks_and_cases_agree() -> Result<()> {
     assert!(compare(&samples::shared()).await?.starts_with(&[Agreement::Accepted, Agreement::Refused]));
     Ok(())

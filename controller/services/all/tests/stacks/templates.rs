@@ -231,9 +231,9 @@ fn only_stacks_and_deploying_projects_may_subscribe_a_function_that_exists_elsew
 
 #[test]
 fn the_manual_lists_exactly_the_types_that_exist() {
-    let rows = include_str!("../../../../../docs/guides/cloudformation.md")
-        .lines()
-        .filter_map(|line| line.strip_prefix("| `")?.split_once("` | "));
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../docs/guides/cloudformation.md");
+    let page = std::fs::read_to_string(path).unwrap();
+    let rows = page.lines().filter_map(|line| line.strip_prefix("| `")?.split_once("` | "));
     let listed: BTreeSet<String> = rows
         .filter(|(service, _)| *service != "AWS::")
         .flat_map(|(service, types)| {
