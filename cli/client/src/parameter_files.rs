@@ -118,7 +118,7 @@ fn document(path: &Path, text: &str) -> Result<Node, Complaint> {
 
 fn from_toml(line_ends: &[usize], value: &Spanned<DeValue<'_>>) -> Node {
     let line = 1 + line_ends.partition_point(|end| *end < value.span().start);
-    let at = Position { line: u32::try_from(line).unwrap_or(u32::MAX), column: 1 };
+    let at = Position::new(line, 1);
     let value = match value.get_ref() {
         DeValue::String(string) => Value::Text(string.to_string()),
         DeValue::Boolean(is_set) => Value::Bool(*is_set),

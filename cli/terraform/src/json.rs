@@ -1,5 +1,6 @@
 //! Reads Terraform's JSON syntax with positions, and with every repetition of a key, so that no block can hide from the rules.
 
+use drydock_yaml::tree::{Member, Node as Json, Position, Value as Content};
 use serde_json::{Map, Value};
 
 use crate::edits::quoted;
@@ -7,18 +8,6 @@ use crate::syntax::{Expr, Form, Node, Span, SyntaxError, parse_template};
 
 /// A member or an item that holds only blocks, and the spans of those. Terraform refuses it once it is empty.
 pub(crate) type Group = (Span, Vec<Span>);
-
-struct Json {
-    span: Span,
-    content: Content,
-}
-
-enum Content {
-    Scalar(Value),
-    Array(Vec<Json>),
-    /// Each key has its span.
-    Object(Vec<(String, Span, Json)>),
-}
 
 /// Only Terraform's own blocks can be told from arguments without a provider's schema. Returns the number of their labels.
 fn labels_of(parent: &str, name: &str) -> Option<usize> {
@@ -40,62 +29,34 @@ fn labels_of(parent: &str, name: &str) -> Option<usize> {
 /// `base` is the offset of the file in its module.
 pub(crate) fn parse(file: &str, text: &str, base: usize) -> Result<(Vec<Node>, Vec<Group>), SyntaxError> {
     let error = |line, message| SyntaxError { file: file.to_owned(), line, message };
-    // This also limits the depth.
     serde_json::from_str::<Map<String, Value>>(text).map_err(|fault| error(fault.line(), fault.to_string()))?;
-    let mut reader = JsonReader { text, base, offset: 0, groups: Vec::new() };
-    let root = reader.value().ok_or_else(|| error(1, "a setting can't be located".to_owned()))?;
+    let root = drydock_yaml::json::parse_with_repeats(text).map_err(|complaint| error(1, complaint.message))?;
+    let mut reader = JsonReader { text, base, groups: Vec::new() };
     Ok((reader.body("", &root), reader.groups))
 }
 
 struct JsonReader<'a> {
     text: &'a str,
     base: usize,
-    offset: usize,
     groups: Vec<Group>,
 }
 
 impl JsonReader<'_> {
-    /// Skips separators too, because the text is known to be valid.
-    fn peek(&mut self) -> Option<u8> {
-        let rest = self.text.as_bytes().get(self.offset..)?;
-        self.offset += rest.iter().position(|byte| !b" \t\r\n,:".contains(byte))?;
-        self.text.as_bytes().get(self.offset).copied()
-    }
-
-    fn value(&mut self) -> Option<Json> {
-        let first = self.peek()?;
-        let start = self.base + self.offset;
-        let content = if first == b'[' || first == b'{' {
-            self.offset += 1;
-            let (mut items, mut members) = (Vec::new(), Vec::new());
-            while !b"]}".contains(&self.peek()?) {
-                match self.value()? {
-                    Json { span, content: Content::Scalar(Value::String(key)) } if first == b'{' => {
-                        members.push((key, span, self.value()?));
-                    }
-                    item => items.push(item),
-                }
-            }
-            self.offset += 1;
-            if first == b'{' { Content::Object(members) } else { Content::Array(items) }
-        } else {
-            let mut values = serde_json::Deserializer::from_str(self.text.get(self.offset..)?).into_iter();
-            let value = values.next()?.ok()?;
-            self.offset += values.byte_offset();
-            Content::Scalar(value)
-        };
-        Some(Json { span: start..self.base + self.offset, content })
+    /// From the start of one value or name to the end of another.
+    const fn span(&self, first: Position, last: Position) -> Span {
+        self.base + first.start..self.base + last.end
     }
 
     fn body(&mut self, parent: &str, body: &Json) -> Vec<Node> {
         let mut nodes = Vec::new();
-        let Content::Object(members) = &body.content else { return nodes };
-        for (name, key, value) in members.iter().filter(|(name, ..)| name != "//") {
-            let node = Node { name: name.clone(), span: key.start..value.span.end, ..Node::default() };
+        let Content::Object(members) = &body.value else { return nodes };
+        for Member { name, at, node: value } in members.iter().filter(|member| member.name != "//") {
+            let node = Node { name: name.clone(), span: self.span(*at, value.at), ..Node::default() };
             match labels_of(parent, name) {
                 Some(labels) => self.blocks(node, labels, value, &mut nodes),
                 None => {
-                    nodes.push(Node { value: Some(self.expression(value)), value_span: value.span.clone(), ..node })
+                    let value_span = self.span(value.at, value.at);
+                    nodes.push(Node { value: Some(self.expression(value)), value_span, ..node });
                 }
             }
         }
@@ -105,15 +66,15 @@ impl JsonReader<'_> {
     /// Blocks can be repeated as an array at every level.
     fn blocks(&mut self, mut block: Node, labels: usize, value: &Json, nodes: &mut Vec<Node>) {
         let first = nodes.len();
-        match &value.content {
-            Content::Array(items) => {
+        match &value.value {
+            Content::List(items) => {
                 for item in items {
-                    self.blocks(Node { span: item.span.clone(), ..block.clone() }, labels, item, nodes);
+                    self.blocks(Node { span: self.span(item.at, item.at), ..block.clone() }, labels, item, nodes);
                 }
             }
             Content::Object(members) if labels > 0 => {
-                for (label, key, inner) in members {
-                    let mut labelled = Node { span: key.start..inner.span.end, ..block.clone() };
+                for Member { name: label, at, node: inner } in members {
+                    let mut labelled = Node { span: self.span(*at, inner.at), ..block.clone() };
                     labelled.labels.push(label.clone());
                     self.blocks(labelled, labels - 1, inner, nodes);
                 }
@@ -127,23 +88,23 @@ impl JsonReader<'_> {
     }
 
     fn expression(&self, json: &Json) -> Expr {
-        let form = match &json.content {
-            Content::Scalar(Value::String(text)) => return self.string(text, &json.span),
-            Content::Scalar(value) => Form::Literal(value.clone()),
-            Content::Array(items) => Form::List(items.iter().map(|item| self.expression(item)).collect()),
-            Content::Object(members) => Form::Object(
-                members.iter().map(|(key, span, value)| (self.string(key, span), self.expression(value))).collect(),
-            ),
+        let field = |member: &Member| (self.string(&member.name, member.at), self.expression(&member.node));
+        let form = match &json.value {
+            Content::Text(text) => return self.string(text, json.at),
+            Content::List(items) => Form::List(items.iter().map(|item| self.expression(item)).collect()),
+            Content::Object(members) => Form::Object(members.iter().map(field).collect()),
+            scalar => Form::Literal(scalar.to_json()),
         };
-        Expr { span: json.span.clone(), form }
+        Expr { span: self.span(json.at, json.at), form }
     }
 
-    fn string(&self, text: &str, span: &Span) -> Expr {
+    fn string(&self, text: &str, at: Position) -> Expr {
+        let span = self.span(at, at);
         let template = (text.contains("${") || text.contains("%{")).then(|| {
-            let offsets = raw_offsets(&self.text[span.start - self.base..span.end - self.base], text);
+            let offsets = raw_offsets(&self.text[at.bytes()], text);
             parse_template(text, &|offset| offsets.get(offset).map_or(span.end - 1, |raw| span.start + raw))
         });
-        template.flatten().unwrap_or_else(|| Expr { span: span.clone(), form: Form::Literal(text.into()) })
+        template.flatten().unwrap_or_else(|| Expr { span, form: Form::Literal(text.into()) })
     }
 }
 

@@ -1,6 +1,9 @@
 //! The meaning of scalars about which the parser's versions disagree.
 #![allow(clippy::unwrap_used, reason = "tests")]
 
+mod json;
+mod yaml;
+
 use drydock_yaml::{Options, with_texts_quoted};
 use serde_json::{Value, json};
 

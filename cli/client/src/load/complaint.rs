@@ -1,55 +1,7 @@
-//! What is wrong with a file, where, and what would be right. No IO.
+//! Shows what is wrong with a file, with the lines that it is about. No IO.
 
-use std::fmt;
-
+pub use drydock_yaml::Complaint;
 use thiserror::Error;
-
-use super::tree::Position;
-
-/// One fault in a file.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Complaint {
-    /// Where; `None` only until the value that it is about is known.
-    pub at: Option<Position>,
-    /// Such as `containerDefinitions[0].memory`; empty for the whole document.
-    pub path: String,
-    /// What was expected and found.
-    pub message: String,
-    /// What to write instead.
-    pub hint: Option<String>,
-}
-
-impl Complaint {
-    /// A complaint about the document as a whole or its syntax.
-    #[must_use]
-    pub fn at(at: Position, message: impl Into<String>) -> Self {
-        Self { at: Some(at), path: String::new(), message: message.into(), hint: None }
-    }
-
-    /// The same with advice.
-    #[must_use]
-    pub fn hint(mut self, hint: impl Into<String>) -> Self {
-        self.hint = Some(hint.into());
-        self
-    }
-}
-
-impl fmt::Display for Complaint {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if !self.path.is_empty() {
-            write!(out, "{}: ", self.path)?;
-        }
-        out.write_str(&self.message)
-    }
-}
-
-impl std::error::Error for Complaint {}
-
-impl serde::de::Error for Complaint {
-    fn custom<T: fmt::Display>(message: T) -> Self {
-        Self { at: None, path: String::new(), message: message.to_string(), hint: None }
-    }
-}
 
 /// Why a file can't be used. Its text is ready for people: one paragraph a fault, each with `file:line:column`.
 #[derive(Debug, Error)]
@@ -112,7 +64,10 @@ fn one(name: &str, text: &str, complaint: &Complaint) -> String {
 }
 
 fn line(text: &str, number: u32) -> Option<&str> {
-    text.lines().nth((number as usize).checked_sub(1)?).filter(|line| !line.trim().is_empty())
+    text.lines()
+        .flat_map(|line| line.split('\r'))
+        .nth((number as usize).checked_sub(1)?)
+        .filter(|line| !line.trim().is_empty())
 }
 
 /// The part of a line around a column, and the column (from 1) inside of it. Tabs become single spaces, so that the

@@ -49,9 +49,8 @@ pub(crate) fn culprit(text: &str, read: impl Fn(&str) -> Vec<Complaint>) -> Opti
     let (offset, letter) = *found.get(harmless)?;
     let (name, seen) = invisible(letter)?;
     let before = &text[..offset];
-    let number = |count: usize| u32::try_from(count + 1).unwrap_or(u32::MAX);
     let column = before.chars().rev().take_while(|letter| *letter != '\n').count();
-    let at = Position { line: number(before.matches('\n').count()), column: number(column) };
+    let at = Position::new(before.matches('\n').count() + 1, column + 1);
     // The line is right as it is, and an ordinary space would break it.
     let has_line = |wrong: &[(Option<u32>, bool)]| wrong.iter().any(|(line, _)| *line == Some(at.line));
     if has_line(&as_seen) && !has_line(&as_written) {

@@ -9,20 +9,15 @@ pub mod blame;
 pub mod complaint;
 pub mod deserialize;
 pub(crate) mod invisible;
-pub mod json;
 mod lacking;
 pub mod place;
 pub mod request;
 pub mod template;
-pub mod tree;
-pub mod yaml;
 
 pub use blame::{Rules, Source};
 pub use complaint::{Complaint, LoadError};
+pub use drydock_yaml::{json, tree, yaml};
 pub use request::{Loaded, Shape, load};
 
 /// Bytes of a file that is still read. AWS takes 64 KiB for a task definition; the API's own limit is 4 MiB a message.
 pub const FILE_BYTES_MAX: u64 = 4 * 1024 * 1024;
-
-/// Lists and objects inside each other before the file is refused. ECS's shapes need 8.
-pub const DEPTH_MAX: usize = 64;

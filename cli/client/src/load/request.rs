@@ -279,7 +279,7 @@ fn unwrap(root: &mut Node, shape: Shape) -> Result<(), Complaint> {
     let empty =
         matches!(&root.value, Value::Null) || matches!(&root.value, Value::Object(members) if members.is_empty());
     if empty {
-        return Err(Complaint::at(Position { line: 1, column: 1 }, "the file is empty"));
+        return Err(Complaint::at(Position::new(1, 1), "the file is empty"));
     }
     let Value::Object(members) = &mut root.value else { return Ok(()) };
     if shape.wrapper == SERVICE.wrapper && members.iter().all(|member| DESCRIBED.contains(&member.name.as_str())) {

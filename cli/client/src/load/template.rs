@@ -18,6 +18,6 @@ pub fn syntax_error(name: &str, text: &str) -> Option<String> {
 fn complaints(text: &str) -> Vec<Complaint> {
     let Err(error) = Template::parse_without_macros(text) else { return Vec::new() };
     let line = error.message.rsplit_once("(line ").and_then(|(_, rest)| rest.split([',', ')']).next()?.parse().ok());
-    let at = line.map(|line| Position { line, column: 1 });
+    let at = line.map(|line: u32| Position::new(line, 1));
     vec![Complaint { at, path: String::new(), message: error.message, hint: None }]
 }

@@ -25,7 +25,7 @@ pub(super) fn parse(text: &str) -> Result<Parameters, Complaint> {
 /// The start of the line that has this offset.
 pub(super) fn position(text: &str, offset: usize) -> Position {
     let line = 1 + text.bytes().take(offset).filter(|byte| *byte == b'\n').count();
-    Position { line: u32::try_from(line).unwrap_or(u32::MAX), column: 1 }
+    Position::new(line, 1)
 }
 
 /// The text after its empty lines and comments.

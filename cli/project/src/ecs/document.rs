@@ -67,8 +67,7 @@ impl Document {
             (Some(blank), _) => {
                 let message =
                     format!("Drydock fills in a template's values, but doesn't evaluate `{}`", blank.spelling);
-                Complaint::at(Position { line: blank.line, column: 1 }, message)
-                    .hint("render the file, and name the result")
+                Complaint::at(Position::new(blank.line, 1), message).hint("render the file, and name the result")
             }
         };
         Err(LoadError::Wrong(render(&path.display().to_string(), &text, &[complaint])).into())

@@ -1,87 +1,44 @@
 //! Writes an edited template as JSON whose keys and items stay on their lines, so errors and findings still point into the user's file.
 //! Pure.
 
-use std::collections::BTreeMap;
-
+use drydock_client::load::tree::Node;
+use drydock_cloudformation::to_tree;
 use serde_json::Value;
-use serde_saphyr::granit_parser::{Event, Parser};
-
-/// The lines of a value and of its parts, by their keys or indices.
-#[derive(Default)]
-struct Lines {
-    line: usize,
-    parts: BTreeMap<String, Lines>,
-}
-
-/// A list or a structure whose end hasn't been read yet.
-struct Open {
-    lines: Lines,
-    is_list: bool,
-    /// The key that awaits its value, with its line.
-    key: Option<(String, usize)>,
-}
 
 /// `root` in the layout of `original`, which must be a template that Drydock has read. New parts follow the old ones.
 #[must_use]
 pub(crate) fn rewritten(original: &str, root: &Value) -> String {
     let mut writer = Writer { text: String::new(), line: 1 };
-    writer.write(root, read_lines(original).as_ref());
+    writer.write(root, to_tree(original).as_ref());
     // The final white space tells whether snippets were inserted, and the lines therefore mean nothing.
     writer.text + &original[original.trim_end().len()..]
 }
 
-fn read_lines(text: &str) -> Option<Lines> {
-    // JSON allows tabs and pairs of surrogates where YAML doesn't.
-    let text = text.trim_start_matches('\u{feff}').replace('\t', " ").replace("\\ud", "\\u1").replace("\\uD", "\\u1");
-    let mut open: Vec<Open> = Vec::new();
-    for event in Parser::new_from_str(&text) {
-        let (event, span) = event.ok()?;
-        let lines = Lines { line: span.start.line(), parts: BTreeMap::new() };
-        let finished = match (event, open.last_mut()) {
-            (Event::Scalar { value: name, .. }, Some(Open { is_list: false, key: key @ None, .. })) => {
-                *key = Some((name.into_owned(), lines.line));
-                continue;
-            }
-            (event @ (Event::SequenceStart { .. } | Event::MappingStart { .. }), _) => {
-                open.push(Open { lines, is_list: matches!(event, Event::SequenceStart { .. }), key: None });
-                continue;
-            }
-            (Event::Scalar { .. }, _) => lines,
-            (Event::SequenceEnd { .. } | Event::MappingEnd { .. }, _) => open.pop()?.lines,
-            _ => continue,
-        };
-        let Some(parent) = open.last_mut() else { return Some(finished) };
-        let (name, line) = parent.key.take().unwrap_or_else(|| (parent.lines.parts.len().to_string(), finished.line));
-        parent.lines.parts.insert(name, Lines { line, ..finished });
-    }
-    None
-}
-
 struct Writer {
     text: String,
-    line: usize,
+    line: u32,
 }
 
 impl Writer {
-    fn write(&mut self, value: &Value, lines: Option<&Lines>) {
-        let lines_of = |name: &str| lines?.parts.get(name);
+    fn write(&mut self, value: &Value, original: Option<&Node>) {
+        let place_of = |name: &str| original?.part(name);
         let (parts, brackets): (Vec<_>, _) = match value {
             Value::Array(items) => {
                 let items = items.iter().enumerate();
-                (items.map(|(index, item)| (None, item, lines_of(&index.to_string()))).collect(), ['[', ']'])
+                (items.map(|(index, item)| (None, item, place_of(&index.to_string()))).collect(), ['[', ']'])
             }
             Value::Object(fields) => {
                 let mut fields: Vec<_> =
-                    fields.iter().map(|(name, field)| (Some(name.as_str()), field, lines_of(name))).collect();
-                fields.sort_by_key(|(.., lines)| lines.map_or(usize::MAX, |lines| lines.line));
+                    fields.iter().map(|(name, field)| (Some(name.as_str()), field, place_of(name))).collect();
+                fields.sort_by_key(|(.., place)| place.map_or(u32::MAX, |(at, _)| at.line));
                 (fields, ['{', '}'])
             }
             scalar => return self.text.push_str(&scalar.to_string()),
         };
         self.text.push(brackets[0]);
-        for (position, (name, part, lines)) in parts.into_iter().enumerate() {
+        for (position, (name, part, place)) in parts.into_iter().enumerate() {
             self.text.push_str(if position == 0 { "" } else { ", " });
-            while lines.is_some_and(|lines| self.line < lines.line) {
+            while place.is_some_and(|(at, _)| self.line < at.line) {
                 self.text.push('\n');
                 self.line += 1;
             }
@@ -89,7 +46,7 @@ impl Writer {
                 self.text.push_str(&Value::from(name).to_string());
                 self.text.push_str(": ");
             }
-            self.write(part, lines);
+            self.write(part, place.map(|(_, node)| node));
         }
         self.text.push(brackets[1]);
     }

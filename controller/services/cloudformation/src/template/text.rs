@@ -1,10 +1,9 @@
 //! Reads the text of a template, in JSON or in YAML with short forms, and finds the line of a value.
 
 use std::collections::BTreeMap;
-use std::ops::Range;
 
-use drydock_kit::table::Members;
-use serde_json::{Number, Value, json};
+use drydock_yaml::tree::{Member, Node, Position, Value as Tree};
+use serde_json::{Number, Value};
 use serde_saphyr::granit_parser::{Event, Parser, ScalarStyle, Tag};
 
 /// Values that are nested deeper are refused.
@@ -12,41 +11,35 @@ const DEPTH_MAX: usize = 64;
 
 /// A list or a structure whose end hasn't been read yet.
 struct Open {
-    value: Value,
+    node: Node,
     /// The key that awaits its value.
-    key: Option<String>,
+    key: Option<(String, Position)>,
     function: Option<String>,
-    /// The path to this value is a start of the wanted path.
-    is_on_path: bool,
 }
 
 #[derive(Default)]
-struct Builder<'a> {
+struct Builder {
     open: Vec<Open>,
-    root: Option<Value>,
-    warnings: Vec<String>,
-    wanted: &'a [String],
-    /// The line of the longest start of the wanted path.
-    line: Option<usize>,
-    /// The next value is on the wanted path.
-    is_next_on_path: bool,
-    /// The bytes of the scalar at the wanted path.
-    bytes: Option<Range<usize>>,
-    resource_lines: BTreeMap<String, usize>,
+    documents: Vec<Node>,
 }
 
 /// The template as JSON with long forms, and warnings about it.
 pub(crate) fn parse(text: &str) -> Result<(Value, Vec<String>), String> {
     let text = text.trim_start_matches('\u{feff}');
-    let yaml = || Builder::default().read(text).map(|builder| (builder.root.unwrap_or_default(), builder.warnings));
-    let parsed = match text.trim_start().starts_with('{').then(|| serde_json::from_str(text)) {
+    let parsed = match is_json(text).then(|| serde_json::from_str(text)) {
         Some(Ok(value)) => (value, Vec::new()),
         Some(Err(error)) => {
             // AWS calls a text without the closing brace YAML, and gives the position after the wrong character.
             let language = if text.trim_end().ends_with('}') { "JSON" } else { "YAML" };
             return Err(format!("{language} not well-formed. (line {}, column {})", error.line(), error.column() + 1));
         }
-        None => yaml()?,
+        None => {
+            let documents = Builder::read(text)?;
+            let warnings = documents.iter().flat_map(Node::repeats).map(|(Member { name, at, .. }, _)| {
+                format!("The key {name} appears twice, and its last value counts (line {}).", at.line)
+            });
+            (documents.first().map_or_default(|root| root.value.to_json()), warnings.collect())
+        }
     };
     if is_deeper(&parsed.0, DEPTH_MAX) { Err(too_deep()) } else { Ok(parsed) }
 }
@@ -62,34 +55,46 @@ pub fn to_json(text: &str) -> Result<Value, String> {
     parse(text).map(|(value, _)| value)
 }
 
-/// The line of the value at a path, or of its nearest ancestor.
-pub(crate) fn line_of(text: &str, path: &[String]) -> Option<usize> {
-    if text.ends_with(COMBINED) {
-        return None;
-    }
-    let builder = Builder { wanted: path, is_next_on_path: true, ..Builder::default() };
-    builder.read(&as_yaml(text)).ok()?.line
+fn is_json(text: &str) -> bool {
+    text.trim_start().starts_with('{')
 }
 
-/// The text with another value in place of the scalar that a map has at a path.
-pub(super) fn with_value(text: &str, path: &[String], value: &Value) -> Option<String> {
-    let builder = Builder { wanted: path, is_next_on_path: true, ..Builder::default() };
-    let bytes = builder.read(&as_yaml(text)).ok()?.bytes?;
+/// A well-formed template with the places of its values. No path leads into a short form, which doesn't spell out its function's name.
+#[must_use]
+pub fn to_tree(text: &str) -> Option<Node> {
     let text = text.trim_start_matches('\u{feff}');
-    Some(format!("{}{value}{}", text.get(..bytes.start)?, text.get(bytes.end..)?))
+    if is_json(text) {
+        drydock_yaml::json::parse_with_repeats(text).ok()
+    } else {
+        Builder::read(text).ok()?.into_iter().next()
+    }
+}
+
+/// The template's tree, if its lines are those of a file.
+fn tree_of_file(text: &str) -> Option<Node> {
+    if text.ends_with(COMBINED) { None } else { to_tree(text) }
+}
+
+/// The line of the value at a path, or of its nearest ancestor.
+pub(crate) fn line_of(text: &str, path: &[String]) -> Option<usize> {
+    tree_of_file(text)?.along(path).last().map(|(at, _)| at.line as usize)
+}
+
+/// The text with another value in place of the scalar at a path.
+pub(super) fn with_value(text: &str, path: &[String], value: &Value) -> Option<String> {
+    let at = to_tree(text)?.along(path).nth(path.len().checked_sub(1)?)?.1.at;
+    let text = text.trim_start_matches('\u{feff}');
+    Some(format!("{}{value}{}", text.get(..at.start)?, text.get(at.end..)?))
 }
 
 /// The line of each resource, by its logical id.
 pub(crate) fn resource_lines(text: &str) -> BTreeMap<String, usize> {
-    if text.ends_with(COMBINED) {
+    let root = tree_of_file(text);
+    let Some((_, Node { value: Tree::Object(resources), .. })) = root.as_ref().and_then(|root| root.part("Resources"))
+    else {
         return BTreeMap::new();
-    }
-    Builder::default().read(&as_yaml(text)).map(|builder| builder.resource_lines).unwrap_or_default()
-}
-
-/// A text with the same lines and keys. JSON allows tabs and pairs of surrogates where YAML doesn't.
-fn as_yaml(text: &str) -> String {
-    text.trim_start_matches('\u{feff}').replace('\t', " ").replace("\\ud", "\\u1").replace("\\uD", "\\u1")
+    };
+    resources.iter().map(|resource| (resource.name.clone(), resource.at.line as usize)).collect()
 }
 
 fn too_deep() -> String {
@@ -106,16 +111,17 @@ pub(super) fn is_deeper(value: &Value, levels: usize) -> bool {
 }
 
 /// A plain scalar of YAML 1.1. A number stays text unless its usual spelling is the same, so `080` and `1.10` keep their digits.
-fn plain(text: &str) -> Value {
+fn plain(text: &str) -> Tree {
     match text {
-        "" | "~" | "null" | "Null" | "NULL" => Value::Null,
-        "true" | "True" | "TRUE" | "yes" | "Yes" | "YES" | "on" | "On" | "ON" => true.into(),
-        "false" | "False" | "FALSE" | "no" | "No" | "NO" | "off" | "Off" | "OFF" => false.into(),
+        "" | "~" | "null" | "Null" | "NULL" => Tree::Null,
+        "true" | "True" | "TRUE" | "yes" | "Yes" | "YES" | "on" | "On" | "ON" => Tree::Bool(true),
+        "false" | "False" | "FALSE" | "no" | "No" | "NO" | "off" | "Off" | "OFF" => Tree::Bool(false),
         _ => text
             .parse::<Number>()
             .ok()
             .filter(|number| number.to_string() == text)
-            .map_or_else(|| text.into(), Value::Number),
+            .and_then(|number| number.as_i128().map(Tree::Integer).or_else(|| number.as_f64().map(Tree::Float)))
+            .unwrap_or_else(|| Tree::Text(text.to_owned())),
     }
 }
 
@@ -125,8 +131,9 @@ fn function(tag: Option<&Tag>) -> Option<String> {
     Some(if matches!(name, "Ref" | "Condition") { name.to_owned() } else { format!("Fn::{name}") })
 }
 
-impl Builder<'_> {
-    fn read(mut self, text: &str) -> Result<Self, String> {
+impl Builder {
+    fn read(text: &str) -> Result<Vec<Node>, String> {
+        let mut builder = Self::default();
         for event in Parser::new_from_str(text) {
             let (event, span) = event.map_err(|error| {
                 format!(
@@ -136,53 +143,38 @@ impl Builder<'_> {
                     error.info()
                 )
             })?;
-            let is_value = event.scalar().is_some() && self.open.last().is_some_and(|open| open.key.is_some());
-            if is_value && self.is_next_on_path && self.open.len() == self.wanted.len() {
-                self.bytes = span.byte_range();
-            }
-            self.take(event, span.start.line()).map_err(|why| format!("{why} (line {})", span.start.line()))?;
+            let (bytes, at) =
+                (span.byte_range().unwrap_or_default(), Position::new(span.start.line(), span.start.col() + 1));
+            let at = Position { start: bytes.start, end: bytes.end, ..at };
+            builder.take(event, at).map_err(|why| format!("{why} (line {})", at.line))?;
         }
-        Ok(self)
+        Ok(builder.documents)
     }
 
-    fn take(&mut self, event: Event<'_>, line: usize) -> Result<(), String> {
-        if event.is_node() {
-            self.follow_path(event.scalar().map(|(text, _)| text), line);
-        }
-        if let ([root, Open { key: None, .. }], Some((name, _))) = (&self.open[..], event.scalar())
-            && root.key.as_deref() == Some("Resources")
-        {
-            self.resource_lines.insert(name.to_owned(), line);
-        }
-        match (event, self.open.last_mut()) {
+    fn take(&mut self, event: Event<'_>, at: Position) -> Result<(), String> {
+        let lacks_key = |open: &&mut Open| open.key.is_none() && matches!(open.node.value, Tree::Object(_));
+        match (event, self.open.last_mut().filter(lacks_key)) {
             (Event::Alias { .. } | Event::UnresolvedAlias { .. }, _) => {
                 return Err("YAML aliases are not allowed in CloudFormation templates.".to_owned());
             }
-            (Event::Scalar { value: name, .. }, Some(Open { value: Value::Object(fields), key: key @ None, .. })) => {
-                if fields.contains_key(&*name) {
-                    self.warnings
-                        .push(format!("The key {name} appears twice, and its last value counts (line {line})."));
-                }
-                *key = Some(name.into_owned());
-            }
-            (
-                Event::SequenceStart { .. } | Event::MappingStart { .. },
-                Some(Open { value: Value::Object(_), key: None, .. }),
-            ) => {
+            (Event::Scalar { value: name, .. }, Some(open)) => open.key = Some((name.into_owned(), at)),
+            (Event::SequenceStart { .. } | Event::MappingStart { .. }, Some(_)) => {
                 return Err("A key must be text. Put quotes around a value that starts with {{.".to_owned());
             }
             (Event::Scalar { value: text, style, tag, .. }, _) => {
-                let is_plain = matches!(style, ScalarStyle::Plain { .. });
-                let value = if is_plain && tag.is_none() { plain(&text) } else { Value::from(&*text) };
-                // The parser writes a missing value as a tilde.
-                let is_missing = is_plain && value == "~";
-                self.add(if is_missing { "".into() } else { value }, function(tag.as_deref()));
+                let value = match style {
+                    ScalarStyle::Plain { .. } if tag.is_none() => plain(&text),
+                    // The parser writes a missing value as a tilde.
+                    ScalarStyle::Plain { .. } if text == "~" => Tree::Text(String::new()),
+                    _ => Tree::Text(text.into_owned()),
+                };
+                self.add(Node { at, value }, function(tag.as_deref()));
             }
-            (Event::SequenceStart { tag, .. }, _) => self.begin(json!([]), tag.as_deref())?,
-            (Event::MappingStart { tag, .. }, _) => self.begin(Members::new().into(), tag.as_deref())?,
+            (Event::SequenceStart { tag, .. }, _) => self.begin(at, Tree::List(Vec::new()), tag.as_deref())?,
+            (Event::MappingStart { tag, .. }, _) => self.begin(at, Tree::Object(Vec::new()), tag.as_deref())?,
             (Event::SequenceEnd { .. } | Event::MappingEnd { .. }, _) => {
-                if let Some(Open { value, function, .. }) = self.open.pop() {
-                    self.add(value, function);
+                if let Some(Open { node, function, .. }) = self.open.pop() {
+                    self.add(Node { at: Position { end: at.end, ..node.at }, ..node }, function);
                 }
             }
             _ => {}
@@ -190,37 +182,22 @@ impl Builder<'_> {
         Ok(())
     }
 
-    /// Notes the line of a key or of a list's item that continues the wanted path.
-    fn follow_path(&mut self, scalar: Option<&str>, line: usize) {
-        let Some(open) = self.open.last() else { return };
-        let wanted = self.wanted.get(self.open.len() - 1).filter(|_| open.is_on_path);
-        self.is_next_on_path = match (&open.value, &open.key) {
-            (Value::Array(all), _) => wanted.is_some_and(|step| *step == all.len().to_string()),
-            (_, None) => wanted.is_some_and(|step| Some(step.as_str()) == scalar),
-            (_, Some(_)) => return,
-        };
-        if self.is_next_on_path {
-            self.line = Some(line);
-        }
+    fn begin(&mut self, at: Position, value: Tree, tag: Option<&Tag>) -> Result<(), String> {
+        self.open.push(Open { node: Node { at, value }, key: None, function: function(tag) });
+        (self.open.len() <= DEPTH_MAX).ok_or_else(too_deep)
     }
 
-    fn begin(&mut self, value: Value, tag: Option<&Tag>) -> Result<(), String> {
-        let function = function(tag);
-        self.open.push(Open { value, key: None, is_on_path: self.is_next_on_path && function.is_none(), function });
-        if self.open.len() > DEPTH_MAX { Err(too_deep()) } else { Ok(()) }
-    }
-
-    fn add(&mut self, value: Value, function: Option<String>) {
-        let value = match function {
-            Some(name) => Members::from_iter([(name, value)]).into(),
-            None => value,
-        };
-        match self.open.last_mut() {
-            Some(Open { value: Value::Array(all), .. }) => all.push(value),
-            Some(Open { value: Value::Object(fields), key, .. }) => {
-                drop(fields.insert(key.take().unwrap_or_default(), value))
+    fn add(&mut self, node: Node, function: Option<String>) {
+        let node = match function {
+            Some(name) => {
+                Node { at: node.at, value: Tree::Object(vec![Member { name, at: Position::default(), node }]) }
             }
-            _ => drop(self.root.get_or_insert(value)),
+            None => node,
+        };
+        match self.open.last_mut().map(|open| (&mut open.node.value, open.key.take())) {
+            Some((Tree::List(items), _)) => items.push(node),
+            Some((Tree::Object(members), Some((name, at)))) => members.push(Member { name, at, node }),
+            _ => self.documents.push(node),
         }
     }
 }

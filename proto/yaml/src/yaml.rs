@@ -2,14 +2,12 @@
 
 use std::fmt;
 
-use drydock_yaml::with_texts_quoted;
 use serde::de::{Deserialize, DeserializeSeed, Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde_saphyr::budget::BudgetBreach;
 use serde_saphyr::{Location, Spanned};
 
-use super::DEPTH_MAX;
-use super::complaint::Complaint;
-use super::tree::{Member, Node, Position, Value};
+use crate::tree::{Member, Node, Position, Value};
+use crate::{Complaint, DEPTH_MAX, with_texts_quoted};
 
 /// Values of one file, with those that aliases repeat. Bounds the memory that nested aliases can ask for.
 const NODES_MAX: usize = 100_000;
@@ -17,7 +15,7 @@ const NODES_MAX: usize = 100_000;
 /// Reads one YAML document. `yes`, `no`, `on` and `off` are strings, as YAML 1.2 says.
 ///
 /// # Errors
-/// The first fault: syntax, a name given twice in one object, more than [`DEPTH_MAX`] levels, several documents, or
+/// The first fault: syntax, a name given twice in one object, more than 64 levels, several documents, or
 /// aliases that unfold to more than 100,000 values.
 pub fn parse(text: &str) -> Result<Node, Complaint> {
     let options = options();
@@ -54,7 +52,7 @@ fn options() -> serde_saphyr::Options {
 }
 
 fn malformed(error: &serde_saphyr::Error) -> Complaint {
-    let at = error.location().map_or(Position { line: 1, column: 1 }, position);
+    let at = error.location().map_or(Position::new(1, 1), position);
     Complaint::at(at, format!("malformed YAML: {}", message(error)))
 }
 
@@ -133,8 +131,7 @@ fn message(error: &serde_saphyr::Error) -> String {
 }
 
 fn position(location: Location) -> Position {
-    let number = |value: u64| u32::try_from(value).unwrap_or(u32::MAX).max(1);
-    Position { line: number(location.line()), column: number(location.column()) }
+    Position::new(location.line().max(1), location.column().max(1))
 }
 
 impl<'de> Deserialize<'de> for Node {
@@ -219,31 +216,5 @@ impl<'de> Visitor<'de> for ValueVisitor {
             members.push(Member { name: name.value, at: position(name.referenced), node });
         }
         Ok(Value::Object(members))
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::{Value, parse, parse_verbatim};
-
-    #[test]
-    fn the_limit_on_levels_is_named() {
-        let complaint = format!("{:?}", parse(&format!("{}x", "- ".repeat(200))).err());
-        assert!(complaint.contains("malformed YAML: more than 64 levels"), "{complaint}");
-    }
-
-    #[test]
-    fn a_long_hexadecimal_key_is_text() {
-        let key = "0xFFFFFFFFFFFFFFFFFF";
-        assert!(matches!(parse(key).map(|root| root.value), Ok(Value::Text(text)) if text == key));
-    }
-
-    #[test]
-    fn an_integer_beyond_64_bits_keeps_its_digits() {
-        for digits in ["18446744073709551616", "-9223372036854775809"] {
-            let root = parse_verbatim(&format!("[{digits}]"), "").map(|root| root.value);
-            let Ok(Value::List(items)) = root else { panic!("{digits} isn't read") };
-            assert!(matches!(&items[0].value, Value::Text(text) if text == digits), "{digits}");
-        }
     }
 }
