@@ -227,7 +227,7 @@ pub enum Command {
     ///
     /// Exit codes: 0 all expectations were met; 1 an expectation failed; 2 invalid scenario; 3 the scenario needs a live cluster, and none
     /// was reachable.
-    Simulate(Box<drydock_rehearsal::Arguments>),
+    Simulate(Box<drydock_simulate::Arguments>),
     /// Shows the logs of services, task families, functions and tasks, or of everything.
     Logs(logs::Arguments),
     /// Runs a command or a shell in a task's container.

@@ -100,9 +100,9 @@ pub fn run(cli: Cli) -> Result<(), Failure> {
         Command::Init(arguments) => drydock_project::init::run(&arguments, &screen(&options)),
         Command::Compose(verb) => compose::run(verb, &screen(&options)),
         Command::Simulate(arguments) if arguments.from_aws => {
-            runtime::on_one_thread(drydock_rehearsal::run_from_aws(&arguments, &options, &screen(&options)))
+            runtime::on_one_thread(drydock_simulate::run_from_aws(&arguments, &options, &screen(&options)))
         }
-        Command::Simulate(arguments) if !arguments.is_live() => drydock_rehearsal::run(&arguments, &screen(&options)),
+        Command::Simulate(arguments) if !arguments.is_live() => drydock_simulate::run(&arguments, &screen(&options)),
         Command::Account(verb) => {
             runtime::on_one_thread(drydock_commands::account::run(verb, &options, screen(&options)))
         }
@@ -141,7 +141,7 @@ async fn ask(options: &Options, command: Command) -> Result<(), Failure> {
 async fn carry_out(context: Context, command: Command) -> Result<(), Failure> {
     match command {
         Command::Status => drydock_commands::status::run(&context).await,
-        Command::Simulate(arguments) => drydock_rehearsal::run_from_cluster(&arguments, &context).await,
+        Command::Simulate(arguments) => drydock_simulate::run_from_cluster(&arguments, &context).await,
         Command::Check(arguments) => drydock_check_command::run(&context, *arguments).await,
         Command::Cluster(verb) => drydock_commands::cluster::run(&context, verb).await,
         Command::CapacityProvider(verb) => drydock_commands::capacity_provider::run(&context, verb).await,

@@ -13,16 +13,16 @@ use serde_json::Value;
 
 use crate::agent::{Agent, Kind};
 use crate::controller::RIGHT_KEY;
-use crate::rehearsal::units::{Span, SpanRange};
-use crate::rehearsal::{Watch, scope};
+use crate::launcher::BootTime;
 use crate::shell::{self, Failure, Vault};
-use crate::world::{Event, Time, World};
-use crate::{EPOCH_MS, Plan};
+use crate::watch::Watch;
+use crate::world::{Time, World};
+use crate::{EPOCH_MS, scope};
 
 /// The time for the election, and then for the host to join, in milliseconds.
 const START_MS: Time = 3_000;
 /// The time until a launched machine's agent starts.
-const BOOT_TIME: SpanRange = SpanRange(Span(1_000), Span(1_000));
+const BOOT_TIME: BootTime = (1_000, 1_000);
 /// The CPU units and MiB of the host, which hold any test's tasks.
 const HOST_CAPACITY: (u32, u32) = (1 << 20, 1 << 22);
 /// The address that DiscoverPollEndpoint returns.
@@ -30,7 +30,7 @@ const ENDPOINT: &str = "http://127.0.0.1:4566";
 
 /// The account `000000000000` in `us-east-1`.
 pub struct Account {
-    world: World,
+    world: World<Watch>,
 }
 
 /// Why a call has no response.
@@ -60,16 +60,16 @@ impl Account {
     /// # Errors
     /// The simulator has found a fault.
     pub fn new(seed: u64) -> Result<Self, String> {
-        let mut world = World::new(seed, Plan { controllers: 1, agents: 0, ..Plan::calm() })?;
+        let mut world = World::watched(0, seed, 1)?;
         world.allow_rest();
-        world.watch = Some(Watch::default());
         world.run_all_services();
         world.start_launcher(Kind::default(), BTreeMap::new());
         world.launcher.common_boot_time = Some(BOOT_TIME);
-        world.at(0, Event::Sample);
+        world.start_sampling();
         world.run(START_MS);
         world.request(Command::PutSettings(Settings { like_aws: true, ..Settings::default() }))?;
-        let host = Agent::new("host".to_owned(), format!("{}a", scope().region), HOST_CAPACITY, vec!["c1".to_owned()]);
+        let host =
+            Agent::new("host".to_owned(), format!("{}a", scope().region), HOST_CAPACITY, world.addresses.clone());
         let host = world.add_agent(host.of_kind(Kind { serves: Serves::Unspecified, ..Kind::default() }));
         world.start_agent(host);
         let mut account = Self { world };
@@ -89,7 +89,7 @@ impl Account {
     /// The simulator has found a fault.
     pub fn wait(&mut self, ms: u64) -> Result<(), String> {
         self.world.run(ms);
-        self.world.watch.iter_mut().for_each(Watch::keep_newest);
+        self.world.driver.keep_newest();
         self.world.sound()
     }
 

@@ -10,7 +10,7 @@ use drydock_engine::{
     Effect, EffectId, Engine, FailureKind, Input, JournalWrite, ObservedState, Offer, Outcome, Restored, RuntimeError,
     RuntimeOp, Settings,
 };
-use drydock_model::{capabilities, managed};
+use drydock_model::capabilities;
 use drydock_proto::agent::agent_message::Message as Up;
 use drydock_proto::agent::controller_message::Message as Down;
 use drydock_proto::agent::{
@@ -20,7 +20,6 @@ use drydock_proto::ecs::{Attribute, TaskDefinition};
 
 use crate::EPOCH_MS;
 use crate::bugs::Bug;
-use crate::checks::TASK_CPU;
 use crate::leader::Conn;
 use crate::sharing::Sharing;
 use crate::stand_in::StandIn;
@@ -57,10 +56,11 @@ struct Journal {
 
 /// A stream to a controller.
 #[derive(Debug)]
-pub(crate) struct Line {
-    pub(crate) conn: Conn,
+pub struct Line {
+    /// Its name in the network.
+    pub conn: Conn,
     /// Once the leader said welcome.
-    pub(crate) pulse: Option<Pulse>,
+    pub pulse: Option<Pulse>,
 }
 
 /// What came of a message.
@@ -75,22 +75,25 @@ pub(crate) enum Told {
 /// What a machine is beside its room: a container instance without a type, whose containers do what their labels say, where
 /// nobody says otherwise.
 #[derive(Debug, Clone)]
-pub(crate) struct Kind {
-    pub(crate) cluster: String,
+pub struct Kind {
+    /// The cluster that it joins.
+    pub cluster: String,
     /// EC2's id, if the launcher has started the machine.
-    pub(crate) instance_id: Option<String>,
-    pub(crate) gpus: u32,
-    pub(crate) instance_type: Option<String>,
+    pub instance_id: Option<String>,
+    /// How many it has.
+    pub gpus: u32,
+    /// EC2's name for its size.
+    pub instance_type: Option<String>,
     /// Attributes beside those that every agent has.
-    pub(crate) attributes: BTreeMap<String, String>,
+    pub attributes: BTreeMap<String, String>,
     /// Which tasks it is there for.
-    pub(crate) serves: Serves,
+    pub serves: Serves,
     /// What containers of its images do.
-    pub(crate) stages: Vec<StageRow>,
+    pub stages: Vec<StageRow>,
     /// Whether a [`StandIn`] answers for it instead of a task engine.
-    pub(crate) stand_in: bool,
+    pub stand_in: bool,
     /// Whether its starts and pulls slow each other down, and it keeps images. Not at night, where seeds must stay what they are.
-    pub(crate) shares: bool,
+    pub shares: bool,
 }
 
 impl Default for Kind {
@@ -146,30 +149,35 @@ impl Mind {
 }
 
 /// The machine.
-pub(crate) struct Agent {
-    pub(crate) name: String,
-    pub(crate) zone: String,
+pub struct Agent {
+    /// Also its token.
+    pub name: String,
+    /// Its Availability Zone.
+    pub zone: String,
     /// The machine never starts again.
-    pub(crate) is_destroyed: bool,
-    cpu: u32,
+    pub is_destroyed: bool,
+    /// The CPU units of its machine.
+    pub cpu: u32,
     memory_mib: u32,
     kind: Kind,
     arn: String,
     journal: Journal,
-    pub(crate) table: Simulated,
+    /// Its containers.
+    pub table: Simulated,
     sharing: Option<Sharing>,
     /// What the machine's clock shows as the world begins.
-    pub(crate) clock: Millis,
+    pub clock: Millis,
     /// Until then the world has told what changed in the table.
     pub(crate) seen_ms: Millis,
     mind: Option<Mind>,
     pub(crate) dialler: Dialler,
-    pub(crate) line: Option<Line>,
+    /// Its stream, while it has one.
+    pub line: Option<Line>,
     pub(crate) life: u64,
     /// The life of the agent that crashed, while the machine goes on without one.
     alone_since: Option<u64>,
     /// So many batches that the journal had queued as the agent crashed are written all the same.
-    pub(crate) queued_survive: u64,
+    pub queued_survive: u64,
     /// Its instance was deregistered: it stops what it runs, and ends.
     leaves: bool,
     operations: BTreeSet<EffectId>,
@@ -180,7 +188,8 @@ pub(crate) struct Agent {
 }
 
 impl Agent {
-    pub(crate) fn new(name: String, zone: String, (cpu, memory_mib): (u32, u32), controllers: Vec<String>) -> Self {
+    /// A machine with so many CPU units and MiB, whose agent will dial these controllers.
+    pub fn new(name: String, zone: String, (cpu, memory_mib): (u32, u32), controllers: Vec<String>) -> Self {
         Self {
             name,
             zone,
@@ -221,7 +230,7 @@ impl Agent {
     }
 
     /// The same machine of another kind, before it starts.
-    pub(crate) fn of_kind(self, kind: Kind) -> Self {
+    pub fn of_kind(self, kind: Kind) -> Self {
         let sharing = kind.shares.then(|| Sharing::new(self.cpu));
         Self { table: Simulated::new(kind.stages.clone(), []), sharing, kind, ..self }
     }
@@ -238,7 +247,7 @@ impl Agent {
     }
 
     /// The agent starts on its disk.
-    pub(crate) fn start(&mut self, now: Millis) {
+    pub fn start(&mut self, now: Millis) {
         self.mind = Some(if self.kind.stand_in { Mind::StandIn(StandIn::default()) } else { self.restored(now) });
         self.life += 1;
         self.alone_since = None;
@@ -268,18 +277,6 @@ impl Agent {
         if self.bug == Some(Bug::RoomOverstated) { 2 * self.cpu } else { self.cpu }
     }
 
-    /// Whether the tasks that run fit here: in a night all are of one size, except for managed tasks, which may reserve nothing.
-    ///
-    /// # Errors
-    /// How many there are.
-    pub(crate) fn has_room(&self, now: Millis) -> Result<(), String> {
-        let runs = self.table.rows().filter(|row| row.observe(now).state == ObservedState::Running);
-        let runs = runs.filter(|row| !row.task_arn.contains(managed::CLUSTER));
-        let (tasks, most) = (runs.map(|row| &row.task_arn).collect::<BTreeSet<_>>().len(), self.cpu / TASK_CPU);
-        let fits = u32::try_from(tasks).is_ok_and(|tasks| tasks <= most);
-        if fits { Ok(()) } else { Err(format!("{} runs {tasks} tasks, and has room for {most}", self.name)) }
-    }
-
     /// An operation ends whose agent is gone. What came of it is seen by whoever looks. Gives the task of a container that
     /// it started.
     pub(crate) fn ended_alone(&mut self, id: EffectId, op: &RuntimeOp, now: Millis) -> Option<String> {
@@ -298,7 +295,7 @@ impl Agent {
     }
 
     /// Its journal is damaged: the next agent here knows who it is, and nothing else, nor what was queued for the journal.
-    pub(crate) fn lose_journal(&mut self) {
+    pub fn lose_journal(&mut self) {
         self.journal = Journal::default();
         self.queued_survive = 0;
     }
@@ -317,17 +314,17 @@ impl Agent {
     }
 
     /// Whether the launcher has started the machine.
-    pub(crate) const fn is_launched(&self) -> bool {
+    pub const fn is_launched(&self) -> bool {
         self.kind.instance_id.is_some()
     }
 
     /// Whether the agent runs.
-    pub(crate) const fn is_up(&self) -> bool {
+    pub const fn is_up(&self) -> bool {
         self.mind.is_some()
     }
 
     /// Its task engine, while it has one.
-    pub(crate) fn engine(&self) -> Option<&Engine> {
+    pub fn engine(&self) -> Option<&Engine> {
         match &self.mind {
             Some(Mind::Engine(engine)) => Some(engine),
             _ => None,
@@ -335,7 +332,7 @@ impl Agent {
     }
 
     /// The agent ends at once. Its containers go on, unless the whole machine fails.
-    pub(crate) fn crash(&mut self, whole: bool) {
+    pub fn crash(&mut self, whole: bool) {
         if whole {
             self.alone_since = None;
         } else if self.is_up() {

@@ -213,7 +213,7 @@ impl Bug {
     }
 
     /// Whether only the later editions of the nights can show it.
-    pub(crate) const fn is_of_late_editions(self) -> bool {
+    pub const fn is_of_late_editions(self) -> bool {
         matches!(
             self,
             Self::LeavingServed

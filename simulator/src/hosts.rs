@@ -4,22 +4,35 @@ use drydock_engine::{EffectId, Input as EngineInput, JournalWrite, RuntimeOp};
 use drydock_proto::agent::Refused;
 
 use crate::agent::{self, Agent};
-use crate::client::INACTIVE_RETENTION_MS;
-use crate::errands::Errand;
-use crate::world::{Event, World};
+use crate::driver::Driver;
+use crate::network::agent_node;
+use crate::world::{Event, Time, World};
 
-/// So long at least controllers know instances that were deregistered, in milliseconds: their clocks may be a minute ahead.
-const REMEMBERED_LEAST_MS: u64 = INACTIVE_RETENTION_MS - 60_000;
-
-impl World {
+impl<D: Driver> World<D> {
     /// One more machine, which doesn't run yet.
-    pub(crate) fn add_agent(&mut self, agent: Agent) -> usize {
+    pub fn add_agent(&mut self, agent: Agent) -> usize {
         self.agents.push(agent);
         self.journal_at.push(0);
         self.agents.len() - 1
     }
 
-    pub(crate) fn start_agent(&mut self, at: usize) {
+    /// Adds machines of three sizes in three zones, whose agents start soon.
+    pub fn start_machines(&mut self, count: u64) {
+        for number in 0..count {
+            let room = (1_024 + 1_024 * u32::try_from(number % 3).unwrap_or(0), 8_192);
+            let agent = Agent::new(format!("a{number}"), format!("zone-{}", number % 3), room, self.addresses.clone());
+            let at = self.add_agent(agent.with_bug(self.bug));
+            self.start_agent_after(100, at);
+        }
+    }
+
+    /// [`Self::start_agent`], after a delay.
+    pub fn start_agent_after(&mut self, delay: Time, at: usize) {
+        self.at(delay, Event::AgentStart(at));
+    }
+
+    /// Starts an agent, unless it runs or its machine is gone for good.
+    pub fn start_agent(&mut self, at: usize) {
         if self.agents[at].is_up() || self.agents[at].is_destroyed {
             return;
         }
@@ -49,7 +62,7 @@ impl World {
                     self.at(ends.saturating_sub(now_ms).max(1), Event::Op(at, life, id, op));
                 }
                 agent::Out::Journal(id, writes) => {
-                    let delay = 1 + self.random.below(self.plan.sync_most);
+                    let delay = 1 + self.random.below(self.conditions.sync_most);
                     self.journal_at[at] = self.journal_at[at].max(self.now + delay);
                     self.at(self.journal_at[at] - self.now, Event::Journaled(at, life, id, writes));
                 }
@@ -72,10 +85,13 @@ impl World {
 
     /// A container of a task was started on a machine.
     fn started(&mut self, at: usize, task: &str) {
-        let (agent, now) = (&self.agents[at], self.agents[at].clock + self.now);
-        let found = self.ledger.runs(task, &agent.name);
-        // A rehearsal's tasks are of any size.
-        let found = found.and_then(|()| if self.watch.is_none() { agent.has_room(now) } else { Ok(()) });
+        let machine = &self.agents[at].name;
+        let owner = self.owners.entry(task.to_owned()).or_insert_with(|| machine.clone());
+        let found = if owner == machine {
+            D::container_started(self, at)
+        } else {
+            Err(format!("{owner} and {machine} both run task {task}"))
+        };
         if let Err(why) = found {
             self.violate(why);
         }
@@ -83,19 +99,9 @@ impl World {
 
     /// A container of a task is told to stop.
     fn told_to_stop(&mut self, task: &str) {
-        if self.watch.is_none()
-            && let Err(why) = self.ledger.told_to_stop(task, self.now)
-        {
+        if let Err(why) = D::told_to_stop(self, task) {
             self.violate(why);
         }
-    }
-
-    /// Somebody deregisters the instance of a machine that goes on, whatever it runs.
-    pub(crate) fn dismiss(&mut self, at: usize) {
-        let name = self.agents[at].name.clone();
-        self.tell(&format!("the instance of agent {name} is deregistered by force"));
-        self.dismissed.entry(name.clone()).or_insert(self.now);
-        self.errands.push_back(Errand::Deregister(name));
     }
 
     /// The controllers won't have an agent any more: right where its instance was deregistered.
@@ -106,17 +112,34 @@ impl World {
             self.tell(&format!("agent {name} is refused, and ends: {}", refused.reason));
             return self.destroy(at);
         }
-        let dismissed = self.dismissed.get(&name).copied();
-        if refused.deregistered && dismissed.is_some() {
-            self.tell(&format!("agent {name} hears that its instance was deregistered"));
-            return self.agent(at, Agent::leave);
+        if !D::refused(self, at, refused) {
+            self.violate(format!("agent {name} is refused: {}", refused.reason));
         }
-        if dismissed.is_none_or(|at| self.now < at + REMEMBERED_LEAST_MS) {
-            return self.violate(format!("agent {name} is refused: {}", refused.reason));
+    }
+
+    /// An agent hears that its instance was deregistered: it stops what it runs, and ends.
+    pub fn leave(&mut self, at: usize) {
+        self.agent(at, Agent::leave);
+    }
+
+    /// Another machine takes the place of one that is gone for good.
+    pub fn succeed(&mut self, at: usize) {
+        let name = &self.agents[at].name;
+        let next = format!("{name}'");
+        self.tell(&format!("the machine of agent {name} is gone, and {next} takes its place"));
+        self.agents[at] = self.agents[at].successor(next, self.addresses.clone());
+        let delay = 1 + self.random.below(30_000);
+        self.at(delay, Event::AgentStart(at));
+    }
+
+    /// An agent crashes, or its `whole` machine.
+    pub fn lose(&mut self, at: usize, whole: bool) {
+        let conn = self.agents[at].line.as_ref().map(|line| line.conn);
+        self.agents[at].crash(whole);
+        if let Some(conn) = conn {
+            self.hang_up(conn);
         }
-        // It was away for so long that nobody remembers its instance: whoever runs the machine has to see to it.
-        self.lose(at, true);
-        self.succeed(at);
+        self.go_on(agent_node(at));
     }
 
     /// An agent has ended that was to stop what it ran.
@@ -157,7 +180,7 @@ impl World {
         let no_images = self.now < self.no_images_until;
         if self.agents[at].life == life {
             self.agent(at, |agent, now| agent.ended(id, &op, no_images, now));
-        } else if self.plan.edition > 1
+        } else if self.work_outlives_agents
             && self.agents[at].left_alone(life)
             && let Some(task) = self.agents[at].ended_alone(id, &op, now)
         {
@@ -170,7 +193,7 @@ impl World {
     pub(crate) fn journaled(&mut self, (at, life): (usize, u64), id: EffectId, writes: Vec<JournalWrite>) {
         if self.agents[at].life == life {
             self.agent(at, |agent, now| agent.journaled(id, writes, now));
-        } else if self.plan.edition > 1 && self.agents[at].left_alone(life) && self.agents[at].queued_survive > 0 {
+        } else if self.work_outlives_agents && self.agents[at].left_alone(life) && self.agents[at].queued_survive > 0 {
             self.agents[at].queued_survive -= 1;
             self.agents[at].write(writes);
         }

@@ -9,57 +9,64 @@ use drydock_services::machines_api::{
 use drydock_state::{Outcome, State};
 
 use crate::agent::{Agent, Kind};
-use crate::client::Client;
-use crate::faults::Fault;
+use crate::driver::Driver;
 use crate::network::client_node;
-use crate::rehearsal::units::{Dollars, SpanRange};
 use crate::rpcs;
 use crate::world::{Event, Time, World};
 
 /// The time between two reads of the list, in milliseconds.
 const POLL_EVERY_MS: Time = 1_000;
-/// The chance per mille that a new machine's agent never starts, while agents fail.
-const NEVER_REGISTERS: u64 = 50;
+
+/// The shortest and the longest time until a machine's agent starts.
+pub type BootTime = (Time, Time);
 
 /// A machine that the cluster has asked for.
 #[derive(Debug)]
-pub(crate) struct Launch {
+pub struct Launch {
     /// The name of its provider with a number, which is also the token of its agent.
-    pub(crate) name: String,
-    pub(crate) machine: Machine,
-    pub(crate) hourly_price: Dollars,
-    pub(crate) launched_at: Time,
-    pub(crate) terminated_at: Option<Time>,
+    pub name: String,
+    /// As ListMachines has shown it.
+    pub machine: Machine,
+    /// In millionths of a dollar.
+    pub hourly_price: u64,
+    /// When the launcher first saw it.
+    pub launched_at: Time,
+    /// When it left the list.
+    pub terminated_at: Option<Time>,
     /// Its place among the world's agents, once it has booted.
-    pub(crate) agent: Option<usize>,
+    pub agent: Option<usize>,
 }
 
+/// What happens to a launch.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Transition {
+pub enum Transition {
+    /// It has appeared in the list.
     Launched,
     /// With its place among the world's agents.
     Booted(usize),
+    /// It has left the list, at this time.
     Terminated(Time),
 }
 
+/// The machines that have been launched.
 #[derive(Debug, Default)]
-pub(crate) struct Launcher {
+pub struct Launcher {
     /// Absent in a world without Managed Instances.
-    pub(crate) client: Option<usize>,
+    pub client: Option<usize>,
     /// What all machines have in common.
     kind: Kind,
     /// By provider.
-    boot_times: BTreeMap<String, SpanRange>,
+    boot_times: BTreeMap<String, BootTime>,
     /// With this, the launcher serves every provider, Auto Scaling group and EC2 instance, and its machines have no price.
-    pub(crate) common_boot_time: Option<SpanRange>,
+    pub(crate) common_boot_time: Option<BootTime>,
     /// The number of machines that each provider has had.
     counts: BTreeMap<String, u32>,
     /// In the order of their launch.
-    pub(crate) launches: Vec<Launch>,
+    pub launches: Vec<Launch>,
     /// The places of the launches that aren't terminated, by instance id.
     live: BTreeMap<String, usize>,
     /// What has happened to launches since a rehearsal's director last took this list.
-    pub(crate) transitions: Vec<(usize, Transition)>,
+    pub transitions: Vec<(usize, Transition)>,
     /// The entry at which the list was last read.
     read_at: u64,
     next_report: ReportMachinesRequest,
@@ -67,7 +74,7 @@ pub(crate) struct Launcher {
 
 impl Launcher {
     /// The machines that aren't terminated.
-    pub(crate) fn live(&self) -> impl Iterator<Item = &Launch> {
+    pub fn live(&self) -> impl Iterator<Item = &Launch> {
         self.live.values().map(|place| &self.launches[*place])
     }
 }
@@ -77,21 +84,20 @@ fn runs_agent(machine: &Machine) -> bool {
 }
 
 /// The hourly prices of the machines of these providers, by instance id.
-fn hourly_prices(state: &State, providers: BTreeSet<String>) -> Result<BTreeMap<String, Dollars>, String> {
+fn hourly_prices(state: &State, providers: BTreeSet<String>) -> Result<BTreeMap<String, u64>, String> {
     let mut prices = BTreeMap::new();
     for capacity_provider in providers {
         for machine in rpcs::read(state, &DescribeManagedFleetRequest { capacity_provider })?.machines {
-            prices.insert(machine.instance_id, Dollars(machine.hourly_micro_usd * 1_000));
+            prices.insert(machine.instance_id, machine.hourly_micro_usd);
         }
     }
     Ok(prices)
 }
 
-impl World {
+impl<D: Driver> World<D> {
     /// Serves the providers that have a boot time. The controllers need all services, and their timers.
-    pub(crate) fn start_launcher(&mut self, kind: Kind, boot_times: BTreeMap<String, SpanRange>) {
-        let client = self.clients.len();
-        self.clients.push(Client::default());
+    pub fn start_launcher(&mut self, kind: Kind, boot_times: BTreeMap<String, BootTime>) {
+        let client = self.add_client();
         self.launcher = Launcher { client: Some(client), kind, boot_times, ..Launcher::default() };
         self.at(POLL_EVERY_MS, Event::Think(client));
     }
@@ -125,7 +131,7 @@ impl World {
         let known: Vec<Machine> =
             machines.extract_if(.., |machine| self.launcher.live.contains_key(&machine.instance_id)).collect();
         let prices = match self.launcher.common_boot_time {
-            Some(_) => machines.iter().map(|machine| (machine.instance_id.clone(), Dollars::default())).collect(),
+            Some(_) => machines.iter().map(|machine| (machine.instance_id.clone(), 0)).collect(),
             None => hourly_prices(state, machines.iter().map(|machine| machine.group.clone()).collect())?,
         };
         let unlisted: Vec<_> = self.launcher.live.extract_if(.., |id, _| !listed_ids.contains(id)).collect();
@@ -162,10 +168,10 @@ impl World {
         }
     }
 
-    fn launch(&mut self, machine: Machine, hourly_price: Dollars) -> Result<(), String> {
+    fn launch(&mut self, machine: Machine, hourly_price: u64) -> Result<(), String> {
         let provider = if machine.group.is_empty() { &machine.instance_id } else { &machine.group };
         let boot_time = self.launcher.boot_times.get(provider).copied().or(self.launcher.common_boot_time);
-        let SpanRange(shortest, longest) = boot_time.ok_or_else(|| format!("{provider} has no boot time"))?;
+        let (shortest, longest) = boot_time.ok_or_else(|| format!("{provider} has no boot time"))?;
         let count = self.launcher.counts.entry(provider.clone()).or_default();
         *count += 1;
         let name = format!("{provider}-{count}");
@@ -176,21 +182,22 @@ impl World {
         let launch = Launch { name, machine, hourly_price, launched_at: self.now, terminated_at: None, agent: None };
         self.launcher.launches.push(launch);
         self.launcher.transitions.push((place, Transition::Launched));
-        let delay = shortest.0 + self.random.below(longest.0 - shortest.0 + 1);
+        let delay = shortest + self.random.below(longest - shortest + 1);
         self.at(delay, Event::Boot(place));
         Ok(())
     }
 
     /// The boot time of a launch is over.
     pub(crate) fn boot(&mut self, place: usize) {
-        let Launch { name, machine, terminated_at: None, agent: None, .. } = &self.launcher.launches[place] else {
+        let Launch { machine, terminated_at: None, agent: None, .. } = &self.launcher.launches[place] else {
             return;
         };
         if !runs_agent(machine) {
             return;
         }
-        if self.plan.bad_every > 0 && !self.plan.spares(Fault::Agent) && self.random.chance(NEVER_REGISTERS) {
-            self.faults += 1;
+        let fails = D::fails_to_boot(self);
+        let Launch { name, machine, .. } = &self.launcher.launches[place];
+        if fails {
             let line = format!("the agent of machine {name} never starts");
             return self.tell(&line);
         }
@@ -203,7 +210,7 @@ impl World {
         let addresses = self.controllers.keys().map(|id| format!("c{id}")).collect();
         let room = (machine.cpu, machine.memory_mib);
         let agent = Agent::new(name.clone(), machine.availability_zone.clone(), room, addresses);
-        let agent = self.add_agent(agent.of_kind(kind).with_bug(self.plan.bug));
+        let agent = self.add_agent(agent.of_kind(kind).with_bug(self.bug));
         self.launcher.launches[place].agent = Some(agent);
         self.launcher.transitions.push((place, Transition::Booted(agent)));
         self.start_agent(agent);
@@ -222,14 +229,14 @@ impl World {
     }
 
     /// A machine loses power and never starts again.
-    pub(crate) fn destroy(&mut self, agent: usize) {
+    pub fn destroy(&mut self, agent: usize) {
         self.agents[agent].is_destroyed = true;
         self.lose(agent, true);
         self.agents[agent].lose_journal();
     }
 
     /// The agent of a random launched machine, if any has booted.
-    pub(crate) fn any_launched_agent(&mut self) -> Option<usize> {
+    pub fn any_launched_agent(&mut self) -> Option<usize> {
         let agents: Vec<usize> = self.launcher.live().filter_map(|launch| launch.agent).collect();
         self.random.pick(&agents).copied()
     }

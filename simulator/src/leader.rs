@@ -2,6 +2,7 @@
 //! it. The parts themselves are `drydock_leader`'s.
 
 use std::collections::BTreeSet;
+use std::rc::Rc;
 
 use drydock_leader::checkpoints::Checkpoints;
 use drydock_leader::fleet::Fleet;
@@ -15,9 +16,9 @@ use drydock_proto::agent::controller_message::Message as Down;
 use drydock_proto::agent::{ReportAck, TaskSequence};
 use drydock_state::{InstanceKey, Key, Millis, State};
 
-use crate::bend;
 use crate::bugs::Bug;
 use crate::connections::Connections;
+use crate::tampering::Tampering;
 use crate::timers::{Host, TimerLoop};
 
 /// Names a connection between an agent and a controller.
@@ -59,6 +60,7 @@ struct Held {
 pub(crate) struct Leader {
     pub(crate) term: u64,
     bug: Option<Bug>,
+    tampering: Option<Rc<dyn Tampering>>,
     scope: Scope,
     addresses: Vec<String>,
     opening: Opening,
@@ -81,12 +83,13 @@ impl Leader {
         term: u64,
         (scope, addresses): (Scope, Vec<String>),
         state: &State,
-        bug: Option<Bug>,
+        (bug, tampering): (Option<Bug>, Option<Rc<dyn Tampering>>),
         now: Moment,
     ) -> Self {
         Self {
             term,
             bug,
+            tampering,
             scope,
             addresses,
             opening: Opening::new(state, Given::default()),
@@ -254,9 +257,9 @@ impl Leader {
     /// Asks the deciders, by what a planted bug lets them see.
     fn decide(&mut self, sight: &Sight<'_>) -> Next {
         match self.bug {
-            Some(Bug::UnhealthyCounted) => {
+            Some(Bug::UnhealthyCounted) if let Some(tampering) = &self.tampering => {
                 if self.view.as_ref().is_none_or(|(index, _)| *index != sight.index) {
-                    let view = bend::all_healthy(sight.state, (sight.index, self.term), &self.scope);
+                    let view = tampering.view(sight.state, (sight.index, self.term), &self.scope);
                     self.view = Some((sight.index, view));
                 }
                 let state = self.view.as_ref().map_or(sight.state, |(_, view)| view);

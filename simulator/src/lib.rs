@@ -1,76 +1,69 @@
-//! The same control plane in virtual time: controllers, agents and clients in one process, under one seeded clock and every
-//! fault that a bad night has.
+//! The same control plane in virtual time: controllers, agents and clients in one process, under one seeded clock.
 //!
 //! What runs is what runs in production: the consensus core (`drydock_consensus::core`), the replicated state and its
-//! deciders, the leader's parts (`drydock_leader`), the task engine and the agent's session core (`drydock_engine`), and what edges
-//! decide (`drydock_routing`). Nights also run every service with its timers, behind the entrance (`drydock_requests`).
-//! What is pretended is below them: disks, network, clocks, containers, keys and the code of functions.
+//! deciders, the leader's parts (`drydock_leader`), the task engine and the agent's session core (`drydock_engine`), and every
+//! service with its timers, behind the entrance (`drydock_requests`). What is pretended is below them: disks, network, clocks,
+//! containers, keys and the code of functions.
 //!
 //! - [`World`] is all of it: a queue of events, one clock, one generator. [`World::run`] lets time pass.
-//! - [`Plan`] says how large a world is and how bad; [`night`] runs one seed from its faults to the quiet after them.
+//! - A [`Driver`] gives a world its work. [`Watch`] is the driver of `drydock-rehearsal`, and `drydock-fault-tests` has its own.
 //! - [`Account`] is a world without faults, whose operations a test calls one by one.
-//! - [`crowd`] is for benchmarks: very many tasks, and hardly a fault.
-//! - [`shrink`] makes a failing seed smaller; [`campaign()`] runs very many.
-//! - [`Bug`]s can be planted, and [`find_planted`] says how many nights it takes to find each.
-//! - The checkers look at every committed entry; a [`Violation`] carries the last events as a story.
+//! - The pretended machines can have a [`Bug`]. What it does to the product's data comes from outside, as [`tampering`].
 //!
 //! No clock, randomness, IO or hash map of its own, and no thread on which anything depends: the same seed gives the same events,
-//! byte for byte. Threads run several nights at once, and hand over what takes long to compute.
+//! byte for byte. Threads only hand over what takes long to compute.
 #![forbid(unsafe_code)]
 #![deny(clippy::float_arithmetic, clippy::disallowed_types, clippy::disallowed_methods)]
 
 mod account;
-mod agent;
-mod applications;
+pub mod agent;
 mod aside;
-mod balancers;
-mod bend;
 mod bugs;
-mod campaign;
-mod checks;
-mod client;
+pub mod client;
 mod connections;
-mod controller;
-pub mod crowd;
-mod edge;
-mod errands;
-mod faults;
+pub mod controller;
+pub mod counting;
+mod driver;
 mod hosts;
-mod launcher;
+pub mod launcher;
 mod leader;
-mod machine;
-mod names;
-mod network;
-mod night;
-mod queues;
+pub mod machine;
+pub mod network;
 mod random;
-pub mod rehearsal;
-mod replace;
 mod rest;
-mod rpcs;
-mod schedules;
-mod sharing;
-mod shell;
-mod shrink;
+pub mod rpcs;
+pub mod sharing;
+pub mod shell;
 mod stand_in;
 mod standing;
-mod story;
+pub mod story;
 mod streams;
-mod tables;
-mod timers;
-mod unlike;
+pub mod tables;
+pub mod tampering;
+pub mod timers;
+mod watch;
 mod world;
 
 pub use account::{Account, CallError};
 pub use bugs::Bug;
-pub use campaign::{Campaign, Found, campaign, find_planted, planted};
-pub use checks::services::FiredTimers;
-pub use faults::{Fault, Plan};
-pub use night::{Figures, Violation, night, told};
+pub use driver::Driver;
+use drydock_model::arn::Scope;
 pub use random::Random;
-pub use schedules::{Firings, fire_through_failovers};
-pub use shrink::{Shrunk, shrink};
-pub use world::World;
+pub use watch::Watch;
+pub use world::{Conditions, Time, World};
 
 /// When virtual time begins, in milliseconds since 1970.
-pub(crate) const EPOCH_MS: u64 = 1_800_000_000_000;
+pub const EPOCH_MS: u64 = 1_800_000_000_000;
+
+/// The region and account of every world.
+#[must_use]
+pub fn scope() -> Scope {
+    Scope { region: "us-east-1".to_owned(), account: "000000000000".to_owned() }
+}
+
+/// The ARN of a resource in that region and account.
+#[must_use]
+pub fn arn(service: &str, resource: &str) -> String {
+    let scope = scope();
+    format!("arn:aws:{service}:{}:{}:{resource}", scope.region, scope.account)
+}

@@ -14,8 +14,7 @@ use drydock_kit::Registry;
 use drydock_state::{Envelope, Key, Millis, Outcome, State, codec};
 
 use crate::aside::{Aside, Seen};
-use crate::bend::Bent;
-use crate::bugs::Bug;
+use crate::tampering::ReplicaTampering;
 
 /// Entries that are remembered as agreed upon: more than a log has that is read again.
 pub(crate) const AGREED_MAX: usize = 512;
@@ -37,25 +36,30 @@ pub(crate) enum Told {
 
 /// An entry that was applied.
 #[derive(Debug)]
-pub(crate) struct Entry {
-    pub(crate) index: u64,
-    pub(crate) term: u64,
-    pub(crate) payload: Vec<u8>,
+pub struct Entry {
+    /// Its place in the log.
+    pub index: u64,
+    /// The term of its leader.
+    pub term: u64,
+    /// Its bytes in the log.
+    pub payload: Vec<u8>,
     /// What came of it.
-    pub(crate) outcome: Outcome,
+    pub outcome: Outcome,
     /// Whether a document got a refusal for its call.
-    pub(crate) is_refused_call: bool,
+    pub is_refused_call: bool,
     /// What it led to.
-    pub(crate) state: Arc<State>,
-    pub(crate) dirty: BTreeSet<Key>,
+    pub state: Arc<State>,
+    /// What it has changed.
+    pub dirty: BTreeSet<Key>,
 }
 
 /// An entry of which two replicas say the same, and from which state it led there.
 #[derive(Debug, Clone)]
-pub(crate) struct Agreed {
-    pub(crate) entry: Arc<Entry>,
+pub struct Agreed {
+    /// The entry with its result.
+    pub entry: Arc<Entry>,
     /// Digest and time of the state before it.
-    pub(crate) before: (u64, Millis),
+    pub before: (u64, Millis),
 }
 
 /// The newest entries that are agreed upon.
@@ -70,7 +74,7 @@ pub(crate) fn remember(history: &mut History, agreed: Agreed) {
 }
 
 /// The services of rehearsals and crowds. They need no others, and each further service would be told about every task's events.
-pub(crate) static SERVICES: Registry = Registry::new(&[
+pub static SERVICES: Registry = Registry::new(&[
     &drydock_elb::SERVICE,
     &drydock_discovery::SERVICE,
     &drydock_messaging::SERVICE,
@@ -86,7 +90,7 @@ pub(crate) struct Machine {
     history: History,
     /// What was agreed upon since the start.
     agreed: Receiver<Agreed>,
-    bent: Option<Bent>,
+    tampering: Option<Box<dyn ReplicaTampering>>,
 }
 
 impl Machine {
@@ -94,7 +98,7 @@ impl Machine {
     pub(crate) fn new(
         services: &'static Registry,
         told: Sender<Told>,
-        bug: Option<Bug>,
+        tampering: Option<Box<dyn ReplicaTampering>>,
         history: History,
         agreed: Receiver<Agreed>,
     ) -> Self {
@@ -104,7 +108,7 @@ impl Machine {
             told,
             history,
             agreed,
-            bent: bug.map(Bent::new),
+            tampering,
         }
     }
 
@@ -162,11 +166,13 @@ impl StateMachine for Machine {
         let (index, term) = (entry.index, entry.term);
         let halt = |halt: drydock_state::Halt| Halt { index, reason: halt.to_string() };
         let mut envelope = decoded(index, entry.payload)?;
-        if let Some(bent) = &mut self.bent {
-            bent.before(&self.state, &mut envelope);
+        if let Some(tampering) = &mut self.tampering {
+            tampering.before(&self.state, &mut envelope);
         }
         let applied = Arc::make_mut(&mut self.state).apply(index, term, &envelope).map_err(halt)?;
-        if let Some(other) = self.bent.as_mut().and_then(|bent| bent.after(&self.state, index, &envelope.command)) {
+        if let Some(other) =
+            self.tampering.as_mut().and_then(|tampering| tampering.after(&self.state, index, &envelope.command))
+        {
             self.state = other;
         }
         let (outcome, state) = (applied.outcome, Arc::clone(&self.state));
@@ -185,10 +191,10 @@ impl StateMachine for Machine {
     fn publish(&mut self, _index: u64, _term: u64) {}
 
     fn snapshot(&self) -> Box<dyn SnapshotSource> {
-        let bent = self.bent.as_ref().and_then(|bent| bent.snapshot(&self.state));
+        let other = self.tampering.as_ref().and_then(|tampering| tampering.snapshot(&self.state));
         Box::new(match &self.aside {
             Some(aside) => Export::Later(aside.ask()),
-            None => Export::Of(bent.unwrap_or_else(|| Arc::clone(&self.state))),
+            None => Export::Of(other.unwrap_or_else(|| Arc::clone(&self.state))),
         })
     }
 
@@ -230,7 +236,7 @@ impl StateMachine for Machine {
 }
 
 /// The entry, as whoever proposed it meant it.
-pub(crate) fn decoded(index: u64, payload: &[u8]) -> Result<Envelope, Halt> {
+pub fn decoded(index: u64, payload: &[u8]) -> Result<Envelope, Halt> {
     codec::decode(index, payload).map_err(|halt| Halt { index, reason: halt.to_string() })
 }
 

@@ -9,20 +9,20 @@ use crate::connections::Connections;
 use crate::leader::Conn;
 
 /// Names a machine, for cuts: controllers by their id, agents, clients and edges above.
-pub(crate) type Node = u64;
+pub type Node = u64;
 
 /// The machine of an agent.
-pub(crate) fn agent_node(agent: usize) -> Node {
+pub fn agent_node(agent: usize) -> Node {
     1_000 + u64::try_from(agent).unwrap_or(u64::MAX)
 }
 
 /// The machine of a client.
-pub(crate) fn client_node(client: usize) -> Node {
+pub fn client_node(client: usize) -> Node {
     1_000_000 + u64::try_from(client).unwrap_or(u64::MAX)
 }
 
 /// The machine of an edge.
-pub(crate) fn edge_node(edge: usize) -> Node {
+pub fn edge_node(edge: usize) -> Node {
     2_000_000 + u64::try_from(edge).unwrap_or(u64::MAX)
 }
 
@@ -63,7 +63,7 @@ impl Stream {
 
 /// All streams, and who can't reach whom.
 #[derive(Debug, Default)]
-pub(crate) struct Network {
+pub struct Network {
     pub(crate) streams: Connections<Stream>,
     /// Those in which something waits, by the controller that is to take it.
     waiting: BTreeSet<(RaftId, Conn)>,
@@ -112,12 +112,13 @@ impl Network {
         message
     }
 
-    pub(crate) fn is_cut(&self, from: Node, to: Node) -> bool {
+    /// Whether messages from one machine fail to reach another.
+    pub fn is_cut(&self, from: Node, to: Node) -> bool {
         self.cut.contains(&(from, to))
     }
 
     /// Nobody on one side hears the other, or, one way, the others don't hear them.
-    pub(crate) fn cut(&mut self, all: &[Node], side: &BTreeSet<Node>, one_way: bool) {
+    pub fn cut(&mut self, all: &[Node], side: &BTreeSet<Node>, one_way: bool) {
         for a in all.iter().filter(|node| side.contains(*node)) {
             for b in all.iter().filter(|node| !side.contains(*node)) {
                 self.cut.insert((*a, *b));
@@ -128,7 +129,8 @@ impl Network {
         }
     }
 
-    pub(crate) fn heal(&mut self) {
+    /// Ends all cuts.
+    pub fn heal(&mut self) {
         self.cut.clear();
     }
 }

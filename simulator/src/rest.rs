@@ -3,6 +3,7 @@
 
 use drydock_consensus::RaftId;
 
+use crate::driver::Driver;
 use crate::world::{Event, Time, World};
 
 /// Ticks go on for this long after a write or a crash, in milliseconds.
@@ -16,8 +17,9 @@ pub(crate) struct Rest {
     paused: Vec<(RaftId, u64)>,
 }
 
-impl World {
-    pub(crate) fn allow_rest(&mut self) {
+impl<D: Driver> World<D> {
+    /// Lets raft's ticks pause while nothing happens. The network must be perfect.
+    pub fn allow_rest(&mut self) {
         self.rest.is_allowed = true;
         // A pause of the ticks would look like a standstill of the machine.
         self.controllers.values_mut().for_each(|controller| controller.looks_back = false);

@@ -12,7 +12,7 @@ const IS_THERE_MS: Millis = 10;
 const MICROS: u64 = 1_000;
 
 /// How many containers a machine of so many CPU units starts at once without one slowing another.
-pub(crate) fn lanes(cpu: u32) -> u64 {
+pub fn lanes(cpu: u32) -> u64 {
     u64::from(cpu / CORE_CPU).max(1)
 }
 

@@ -16,7 +16,7 @@ pub(crate) const RECORDER: &str = "checks";
 
 /// Why a request has no command.
 #[derive(Debug)]
-pub(crate) enum Failure {
+pub enum Failure {
     Refused(AwsError),
     /// The other controllers couldn't read what this one seals, so the request must be repeated later.
     NoKey,
@@ -29,7 +29,7 @@ impl From<AwsError> for Failure {
 }
 
 /// The entries for a request that has passed the entrance. `key` is present if the controller may seal values.
-pub(crate) fn decide(
+pub fn decide(
     query: Query<'_>,
     request: Request,
     key: Option<KeyId>,
@@ -98,9 +98,7 @@ mod tests {
     use drydock_state::Command;
     use serde_json::{Value, json};
 
-    use crate::Plan;
-    use crate::rehearsal::scope;
-    use crate::world::World;
+    use crate::{World, scope};
 
     fn write(package: &str, operation: &str, fields: &Value) -> Command {
         let request = Request::by_name(&drydock_services::ALL, package, operation, fields).unwrap();
@@ -114,9 +112,9 @@ mod tests {
 
     #[test]
     fn the_successful_writes_of_clients_and_timers_leave_their_records() {
-        let mut world = World::new(1, Plan { agents: 0, ..Plan::calm() }).unwrap();
+        let mut world = World::watched(0, 1, 3).unwrap();
         world.run_all_services();
-        world.clients.iter_mut().for_each(|client| client.rests = true);
+        world.controllers.values_mut().for_each(|controller| controller.has_entrance = true);
         world.run(10_000);
         world.request(write("route53", "CreateHostedZone", &zone("direct"))).unwrap();
         let properties = json!({ "Name": format!("{STAND_IN_MARK} with a space") });

@@ -2,16 +2,17 @@
 
 use std::collections::BTreeMap;
 
+use crate::driver::Driver;
 use crate::leader::Conn;
 use crate::network::{Node, agent_node};
 use crate::world::{Event, Time, World};
 
 /// Until when each of them does, and what it has missed.
-pub(crate) type Standing = BTreeMap<Node, (Time, Vec<Event>)>;
+pub(crate) type Standing<E> = BTreeMap<Node, (Time, Vec<Event<E>>)>;
 
-impl World {
+impl<D: Driver> World<D> {
     /// The process that notices an event.
-    fn process_of(&self, event: &Event) -> Option<Node> {
+    fn process_of(&self, event: &Event<D::Event>) -> Option<Node> {
         let stream = |conn: &Conn| self.network.streams.get(conn);
         match event {
             Event::Peer(message) => Some(message.to),
@@ -38,7 +39,7 @@ impl World {
     }
 
     /// The event, unless whom it is for stands still.
-    pub(crate) fn unless_missed(&mut self, event: Event) -> Option<Event> {
+    pub(crate) fn unless_missed(&mut self, event: Event<D::Event>) -> Option<Event<D::Event>> {
         if self.standing.is_empty() {
             return Some(event);
         }
@@ -52,11 +53,23 @@ impl World {
     }
 
     /// A process stands still for a while. One that does already goes on when it was to.
-    pub(crate) fn stand_still(&mut self, node: Node, time: Time) {
+    pub fn stand_still(&mut self, node: Node, time: Time) {
         let until = self.now + time;
         if let std::collections::btree_map::Entry::Vacant(free) = self.standing.entry(node) {
             free.insert((until, Vec::new()));
             self.at(time, Event::GoesOn(node, until));
+        }
+    }
+
+    /// Whether a process stands still.
+    pub fn stands_still(&self, node: Node) -> bool {
+        self.standing.contains_key(&node)
+    }
+
+    /// All processes that stand still go on.
+    pub fn all_go_on(&mut self) {
+        while let Some(node) = self.standing.keys().next().copied() {
+            self.go_on(node);
         }
     }
 

@@ -7,7 +7,7 @@ const KEPT: usize = 200;
 
 /// The story so far.
 #[derive(Debug, Default)]
-pub(crate) struct Story {
+pub struct Story {
     last: VecDeque<String>,
     events: u64,
     hash: u64,
@@ -33,12 +33,12 @@ impl Story {
     }
 
     /// A hash over everything that was told, and how much that was.
-    pub(crate) fn digest(&self) -> (u64, u64) {
+    pub fn digest(&self) -> (u64, u64) {
         (self.hash, self.events)
     }
 
     /// The last events, one a line.
-    pub(crate) fn text(&self) -> String {
+    pub fn text(&self) -> String {
         self.last.iter().map(|line| format!("{line}\n")).collect()
     }
 }

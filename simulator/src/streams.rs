@@ -8,6 +8,7 @@ use drydock_proto::agent::agent_message::Message as Up;
 use drydock_proto::agent::controller_message::Message as Down;
 
 use crate::agent::{Line, Told};
+use crate::driver::Driver;
 use crate::leader::Conn;
 use crate::network::{Stream, agent_node};
 use crate::world::{Event, Time, World};
@@ -19,7 +20,7 @@ const WELCOME_TIMEOUT_MS: Time = 5_000;
 /// A connection that nobody takes fails after this.
 const CONNECT_TIMEOUT_MS: Time = 2_000;
 
-impl World {
+impl<D: Driver> World<D> {
     pub(crate) fn dial(&mut self, at: usize) {
         let agent = &mut self.agents[at];
         let (Some(hello), Some(address)) = (agent.hello(), agent.dialler.dial()) else { return };
@@ -64,8 +65,8 @@ impl World {
 
     /// How long a stream's next message is on its way; `None` where it never arrives, and the stream with it is broken.
     fn way(&mut self, conn: Conn, up: bool) -> Option<Time> {
-        let delay = 1 + self.random.below(self.plan.delay_most);
-        let breaks = self.random.chance(self.plan.broken);
+        let delay = 1 + self.random.below(self.conditions.delay_most);
+        let breaks = self.random.chance(self.conditions.broken);
         let stream = self.network.streams.get(&conn).filter(|stream| !stream.broken)?;
         let (agent, controller) = (agent_node(stream.agent), stream.controller);
         let cut = self.network.is_cut(agent, controller) || self.network.is_cut(controller, agent);
@@ -80,7 +81,7 @@ impl World {
     }
 
     /// A stream breaks: each side learns of it, sooner or later. What is on its way may still arrive.
-    pub(crate) fn hang_up(&mut self, conn: Conn) {
+    pub fn hang_up(&mut self, conn: Conn) {
         let Some(stream) = self.network.streams.get_mut(&conn).filter(|stream| !stream.broken) else { return };
         stream.broken = true;
         let last = stream.down_at.max(stream.up_at).saturating_sub(self.now) + 1;

@@ -6,9 +6,8 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use drydock_automation::metrics::Metrics;
-use drydock_kit::Origin;
 use drydock_kit::functions::{FunctionReply, Invocation};
-use drydock_kit::{AwsError, Call, Query, Registry, refused};
+use drydock_kit::{AwsError, Call, Origin, Query, Registry, refused};
 use drydock_leader::timers::{Due, Timers, Turn};
 use drydock_leader::{Fate, Moment, Next, Proposal, Sight};
 use drydock_requests::entrance;
@@ -16,9 +15,9 @@ use drydock_state::containment::catch;
 use drydock_state::timer::Next as Action;
 use drydock_state::{Command, DocumentKey, Millis, Outcome};
 
-use crate::applications::UNRELIABLE_FUNCTION;
 use crate::bugs::Bug;
 use crate::controller::KeyId;
+use crate::driver::Driver;
 use crate::leader::Want;
 use crate::random::Random;
 use crate::shell::{self, Failure, RECORDER};
@@ -30,30 +29,33 @@ const SAMPLE_EVERY_MS: Moment = 10_000;
 const FUNCTION_MAX_MS: Moment = 3_000;
 /// The chance per mille that an invocation is throttled.
 const THROTTLED: u64 = 200;
+/// A function whose name ends like this often fails.
+pub const UNRELIABLE_FUNCTION: &str = "unreliable";
 /// The chance per mille that [`UNRELIABLE_FUNCTION`] fails.
 const FAILS: u64 = 500;
 
 /// Real controllers share their measurements, so simulated controllers have one store together.
-pub(crate) type SharedMetrics = Rc<RefCell<Metrics>>;
+pub type SharedMetrics = Rc<RefCell<Metrics>>;
 
-impl World {
+impl<D: Driver> World<D> {
     /// Lets the leaders that are elected from now on run timers.
-    pub(crate) fn run_timers(&mut self) -> SharedMetrics {
+    pub fn run_timers(&mut self) -> SharedMetrics {
         let metrics = SharedMetrics::default();
         self.controllers.values_mut().for_each(|controller| controller.metrics = Some(Rc::clone(&metrics)));
         metrics
     }
 
     /// Gives all services and their timers to controllers that haven't started yet.
-    pub(crate) fn run_all_services(&mut self) {
-        // A rehearsal's director takes its requests through the entrance itself.
-        let has_entrance = self.watch.is_none();
-        self.controllers.values_mut().for_each(|controller| controller.has_entrance = has_entrance);
+    pub fn run_all_services(&mut self) {
         self.controllers.values_mut().for_each(|controller| controller.has_all_services = true);
         self.run_timers();
     }
 
     /// Alarms are evaluated only while samples are taken.
+    pub fn start_sampling(&mut self) {
+        self.at(0, Event::Sample);
+    }
+
     pub(crate) fn sample_metrics(&mut self) {
         self.at(SAMPLE_EVERY_MS, Event::Sample);
         if let Some(leader) = self.controllers.values().max_by_key(|controller| controller.leads_now())

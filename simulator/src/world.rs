@@ -1,6 +1,6 @@
 //! The world: a queue of events, one clock, one generator, and all machines.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet};
 
 use drydock_consensus::core::{Input as RaftInput, PeerMessage};
 use drydock_consensus::snapshot::ServeEnd;
@@ -8,33 +8,27 @@ use drydock_consensus::{Config, Membership, RaftId, SnapshotMeta};
 use drydock_engine::{EffectId, JournalWrite, RuntimeOp};
 use drydock_leader::Fate;
 use drydock_leader::session::Input as SessionInput;
-use drydock_linearizable::Register;
 use drydock_proto::agent::agent_message::Message as Up;
 use drydock_proto::agent::controller_message::Message as Down;
-use drydock_state::{Command, Outcome, State};
+use drydock_state::{Command, State};
 
 use crate::agent::Agent;
-use crate::applications::Application;
 use crate::bugs::Bug;
-use crate::checks::Ledger;
-use crate::client::{Client, REGISTERS, setup};
+use crate::client::Client;
 use crate::controller::{Call, Controller, Out};
-use crate::edge::{Edge, Sent};
-use crate::errands::Errand;
-use crate::faults::{Fault, Plan};
+use crate::driver::Driver;
 use crate::launcher::Launcher;
 use crate::leader::Conn;
-use crate::machine::{History, remember};
+use crate::machine::{Agreed, History, remember};
 use crate::network::{Network, Node};
 use crate::random::Random;
-use crate::rehearsal::{Watch, scope};
-use crate::replace::Replacement;
 use crate::rest::Rest;
+use crate::scope;
 use crate::standing::Standing;
 use crate::story::Story;
 
 /// Milliseconds of virtual time.
-pub(crate) type Time = u64;
+pub type Time = u64;
 
 /// Most that a late message is late, in milliseconds: elections come and go meanwhile.
 const LATE_MOST_MS: Time = 20_000;
@@ -45,7 +39,7 @@ const TASKS_WRITTEN_PER_MS: Time = 1_000;
 
 /// What happens at a moment. Small, since very many are queued.
 #[derive(Debug)]
-pub(crate) enum Event {
+pub(crate) enum Event<E> {
     Peer(Box<PeerMessage>),
     Tick(RaftId, u64),
     /// A controller asks the others what their clocks say.
@@ -76,72 +70,84 @@ pub(crate) enum Event {
     Answer(Call, Box<Fate>, u64),
     Think(usize),
     Late(Call),
-    Bad,
-    /// A machine that had its notice goes, and another one takes its place.
-    Reclaimed(usize),
-    /// An instance needn't be drained any more.
-    Drained(String),
-    /// The next step of replacing a controller.
-    Replace,
     /// The leader samples the metrics.
     Sample,
-    /// Clients come to an edge.
-    Edge(usize),
-    /// A request of theirs is over.
-    Answered(Box<Sent>),
+    Driver(E),
 }
 
-/// Everything.
-pub struct World {
-    pub(crate) plan: Plan,
-    /// The controllers' settings of consensus.
-    pub(crate) config: Config,
-    pub(crate) random: Random,
-    pub(crate) now: Time,
-    queue: BTreeMap<(Time, u64), Event>,
+/// How well the network and the disks work.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Conditions {
+    /// Chance per mille that a message between controllers is lost.
+    pub loss: u64,
+    /// Chance per mille that such a message comes twice.
+    pub doubled: u64,
+    /// Chance per mille that a message breaks the stream, or the call, that it is part of.
+    pub broken: u64,
+    /// Longest way of a message, in milliseconds.
+    pub delay_most: u64,
+    /// Chance per mille that a message between controllers is late by seconds.
+    pub late: u64,
+    /// Longest sync of a disk, in milliseconds.
+    pub sync_most: u64,
+}
+
+impl Conditions {
+    /// Everything works.
+    pub const CALM: Self = Self { loss: 0, doubled: 0, broken: 0, delay_most: 5, late: 0, sync_most: 2 };
+}
+
+/// All machines, and the [`Driver`] that gives them their work.
+pub struct World<D: Driver> {
+    /// Whoever plays in this world.
+    pub driver: D,
+    /// They may change at any time.
+    pub conditions: Conditions,
+    /// The settings of consensus for the controllers that start from now on.
+    pub config: Config,
+    /// The only source of chance.
+    pub random: Random,
+    /// Milliseconds since [`crate::EPOCH_MS`].
+    pub now: Time,
+    queue: BTreeMap<(Time, u64), Event<D::Event>>,
     queued: u64,
-    pub(crate) controllers: BTreeMap<RaftId, Controller>,
-    pub(crate) agents: Vec<Agent>,
+    pub(crate) bug: Option<Bug>,
+    /// Whether they run or not.
+    pub controllers: BTreeMap<RaftId, Controller>,
+    /// Those of the first controllers, which new agents are given.
+    pub addresses: Vec<String>,
+    /// Add one with [`Self::add_agent`].
+    pub agents: Vec<Agent>,
     pub(crate) journal_at: Vec<Time>,
-    pub(crate) standing: Standing,
+    /// Whether the operations and writes that an agent has begun end without it after its crash.
+    pub work_outlives_agents: bool,
+    pub(crate) standing: Standing<D::Event>,
     /// When each controller is asked again, if nothing happens before.
     wakes: BTreeMap<RaftId, Time>,
-    pub(crate) clients: Vec<Client>,
-    /// By the numbers of their clients, which come after all others.
-    pub(crate) applications: BTreeMap<usize, Application>,
-    pub(crate) launcher: Launcher,
-    pub(crate) edges: Vec<Edge>,
-    /// What the first client makes before anything else is asked for.
-    pub(crate) setup: Vec<Command>,
-    /// What is to be done about machines.
-    pub(crate) errands: VecDeque<Errand>,
-    /// Agents whose instances are to be drained.
-    pub(crate) drained: BTreeSet<String>,
-    /// Agents whose instance was deregistered while they lived, and since when.
-    pub(crate) dismissed: BTreeMap<String, Time>,
-    pub(crate) replacement: Option<Replacement>,
+    /// Add one with [`Self::add_client`].
+    pub clients: Vec<Client>,
+    /// Idle until [`Self::start_launcher`].
+    pub launcher: Launcher,
     pub(crate) last_call: Call,
     pub(crate) highest_told: u64,
-    pub(crate) network: Network,
-    pub(crate) ledger: Ledger,
+    /// Between all machines and clients.
+    pub network: Network,
+    /// Who has led each term.
+    leaders: BTreeMap<u64, RaftId>,
+    /// Which machine runs each task.
+    pub(crate) owners: BTreeMap<String, String>,
     /// Entries that needn't be applied by every replica.
     history: History,
     /// The last call for whose answer its client's patience is over.
     pub(crate) given_up: Call,
     /// Writes that a controller read only then.
     pub(crate) came_late: BTreeSet<Call>,
-    /// What clients wrote and read.
-    pub(crate) registers: [Register; REGISTERS],
     /// Until then no image can be pulled.
-    pub(crate) no_images_until: Time,
-    pub(crate) story: Story,
-    pub(crate) violation: Option<String>,
-    /// Faults that were injected.
-    pub(crate) faults: u64,
-    /// Requests that edges have sent to targets.
-    pub(crate) requests: u64,
-    /// Takes what is committed in the ledger's place, in a rehearsal.
-    pub(crate) watch: Option<Watch>,
+    pub no_images_until: Time,
+    /// What has been told.
+    pub story: Story,
+    /// The first thing that must never be.
+    pub violation: Option<String>,
     pub(crate) rest: Rest,
 }
 
@@ -156,103 +162,103 @@ fn config() -> Config {
     }
 }
 
-impl World {
-    /// A world in which nothing has happened yet.
+impl<D: Driver> World<D> {
+    /// A world whose controllers are about to start, and that has no agents or clients yet.
     ///
     /// # Errors
-    /// The plan has no controllers.
-    pub fn new(seed: u64, plan: Plan) -> Result<Self, String> {
-        Self::starting_at(0, seed, plan)
-    }
-
-    /// Like [`Self::new`], at a later time than the epoch.
-    pub(crate) fn starting_at(now: Time, seed: u64, plan: Plan) -> Result<Self, String> {
-        let ids = 1..=plan.controllers;
+    /// It has no controllers.
+    pub fn new(driver: D, now: Time, seed: u64, controllers: u64, bug: Option<Bug>) -> Result<Self, String> {
+        let ids = 1..=controllers;
         let addresses: Vec<String> = ids.clone().map(|id| format!("c{id}")).collect();
         let members = ids.clone().map(|id| (id, format!("c{id}").into_bytes()));
         let members = Membership::bootstrap(members).map_err(|error| error.to_string())?;
-        let scope = scope();
-        let controller = |id| (id, Controller::new(id, scope.clone(), addresses.clone(), members.clone(), plan.bug));
-        let agent = |at: u64| {
-            let room = (1_024 + 1_024 * u32::try_from(at % 3).unwrap_or(0), 8_192);
-            let agent = Agent::new(format!("a{at}"), format!("zone-{}", at % 3), room, addresses.clone());
-            agent.with_bug(plan.bug)
-        };
+        let controller = |id| (id, Controller::new(id, scope(), addresses.clone(), members.clone(), bug));
         let mut world = Self {
-            plan,
+            driver,
+            conditions: Conditions::CALM,
             config: config(),
             random: Random::new(seed),
             now,
             queue: BTreeMap::new(),
             queued: 0,
+            bug,
             controllers: ids.clone().map(controller).collect(),
-            agents: (0..plan.agents).map(agent).collect(),
-            journal_at: (0..plan.agents).map(|_| 0).collect(),
+            addresses,
+            agents: Vec::new(),
+            journal_at: Vec::new(),
+            work_outlives_agents: true,
             standing: Standing::new(),
             wakes: BTreeMap::new(),
-            clients: (0..plan.queue_clients + if plan.edition > 2 { 4 } else { 3 })
-                .map(|_| Client::default())
-                .collect(),
-            applications: BTreeMap::new(),
+            clients: Vec::new(),
             launcher: Launcher::default(),
-            edges: Vec::new(),
-            setup: setup(plan.edition),
-            errands: VecDeque::new(),
-            drained: BTreeSet::new(),
-            dismissed: BTreeMap::new(),
-            replacement: None,
             last_call: 0,
             highest_told: 0,
             network: Network::default(),
-            ledger: Ledger::with_bug(plan.bug),
+            leaders: BTreeMap::new(),
+            owners: BTreeMap::new(),
             history: History::new(),
             given_up: 0,
             came_late: BTreeSet::new(),
-            registers: Default::default(),
             no_images_until: 0,
             story: Story::default(),
             violation: None,
-            faults: 0,
-            requests: 0,
-            watch: None,
             rest: Rest::default(),
         };
-        let has_releases = plan.edition > 5 && plan.bad_every > 0 && !plan.spares(Fault::Release);
-        if has_releases && world.random.chance(500) {
-            world.controllers.values_mut().for_each(Controller::released);
-        }
-        world.controllers.values_mut().for_each(|one| one.looks_back = plan.edition > 7);
         for id in ids {
-            world.at(0, Event::Start(id));
-        }
-        for at in 0..world.agents.len() {
-            world.at(100, Event::AgentStart(at));
-        }
-        for at in 0..world.clients.len() {
-            world.at(1_000, Event::Think(at));
-        }
-        if plan.bad_every > 0 {
-            world.at(5_000, Event::Bad);
+            world.start_after(0, id);
         }
         Ok(world)
     }
 
-    pub(crate) fn at(&mut self, delay: Time, event: Event) {
+    /// Gives the driver an event of its own after a delay.
+    pub fn schedule(&mut self, delay: Time, event: D::Event) {
+        self.at(delay, Event::Driver(event));
+    }
+
+    /// Starts a controller after a delay, unless it runs by then.
+    pub fn start_after(&mut self, delay: Time, id: RaftId) {
+        self.at(delay, Event::Start(id));
+    }
+
+    /// One of the controllers.
+    pub fn any_controller(&mut self) -> RaftId {
+        let all = u64::try_from(self.controllers.len()).unwrap_or(1);
+        let at = usize::try_from(self.random.below(all)).unwrap_or_default();
+        self.controllers.keys().nth(at).copied().unwrap_or_default()
+    }
+
+    /// Lets the controllers that run take an entry over, instead of applying it.
+    pub(crate) fn share(&self, agreed: &Agreed) {
+        self.controllers.values().for_each(|controller| controller.agree(agreed));
+    }
+
+    /// Lets all controllers take an entry over, also those that read their logs again later.
+    pub fn agree(&mut self, agreed: Agreed) {
+        self.share(&agreed);
+        remember(&mut self.history, agreed);
+    }
+
+    pub(crate) fn at(&mut self, delay: Time, event: Event<D::Event>) {
         self.queued += 1;
         self.queue.insert((self.now + delay, self.queued), event);
     }
 
-    pub(crate) fn tell(&mut self, what: &str) {
+    /// Adds a line to the story.
+    pub fn tell(&mut self, what: &str) {
         self.story.tell(self.now, what);
     }
 
-    pub(crate) fn violate(&mut self, what: String) {
+    /// Something has happened that must never be. The world stops.
+    pub fn violate(&mut self, what: String) {
         self.tell(&format!("VIOLATION: {what}"));
         self.violation.get_or_insert(what);
     }
 
-    /// What the checkers found, for whoever plays something else than a night. No time passes any more after it.
-    pub(crate) fn sound(&self) -> Result<(), String> {
+    /// No time passes any more after a violation.
+    ///
+    /// # Errors
+    /// The violation.
+    pub fn sound(&self) -> Result<(), String> {
         let told = |why: &String| Err(format!("the simulator found a fault in the control plane: {why}"));
         self.violation.as_ref().map_or(Ok(()), told)
     }
@@ -271,11 +277,11 @@ impl World {
     }
 
     /// The state of the controller that leads, or of the furthest one.
-    pub(crate) fn state(&self) -> Option<&State> {
+    pub fn state(&self) -> Option<&State> {
         self.controllers.values().max_by_key(|one| (one.leads_now(), one.state().1)).map(|one| one.state().0)
     }
 
-    pub(crate) fn event(&mut self, event: Event) {
+    pub(crate) fn event(&mut self, event: Event<D::Event>) {
         let Some(event) = self.unless_missed(event) else { return };
         match event {
             Event::Peer(message) => {
@@ -345,13 +351,8 @@ impl World {
             Event::Answer(call, fate, found) => self.answered(call, *fate, found),
             Event::Think(at) => self.think(at),
             Event::Late(call) => self.late(call),
-            Event::Bad => self.bad(),
-            Event::Reclaimed(at) => self.reclaimed(at),
-            Event::Drained(name) => drop(self.drained.remove(&name)),
-            Event::Replace => self.replace(),
             Event::Sample => self.sample_metrics(),
-            Event::Edge(at) => self.edge(at),
-            Event::Answered(sent) => self.request_ends(&sent),
+            Event::Driver(event) => D::event(self, event),
         }
     }
 
@@ -359,7 +360,8 @@ impl World {
         self.controllers.get(&id).is_some_and(|controller| controller.life == life && controller.is_up())
     }
 
-    pub(crate) fn start(&mut self, id: RaftId) {
+    /// Starts a controller, unless it runs.
+    pub fn start(&mut self, id: RaftId) {
         let seed = self.random.draw();
         let Some(controller) = self.controllers.get_mut(&id).filter(|controller| !controller.is_up()) else { return };
         let started = controller.start(self.config.clone(), seed, self.history.clone());
@@ -407,7 +409,7 @@ impl World {
     }
 
     /// A controller's process ends, and with it its streams.
-    pub(crate) fn crash(&mut self, id: RaftId, survive: usize) {
+    pub fn crash(&mut self, id: RaftId, survive: usize) {
         self.resume_ticks();
         if let Some(controller) = self.controllers.get_mut(&id) {
             controller.crash(survive);
@@ -421,7 +423,7 @@ impl World {
     }
 
     /// Changes a controller, and does what it then wants.
-    pub(crate) fn with(&mut self, id: RaftId, change: impl FnOnce(&mut Controller)) {
+    pub fn with(&mut self, id: RaftId, change: impl FnOnce(&mut Controller)) {
         let Some(controller) = self.controllers.get_mut(&id).filter(|controller| controller.is_up()) else { return };
         change(controller);
         loop {
@@ -470,7 +472,7 @@ impl World {
             Out::Peer(message) => self.send(&message),
             Out::Sync => {
                 self.resume_ticks();
-                let delay = 1 + self.random.below(self.plan.sync_most);
+                let delay = 1 + self.random.below(self.conditions.sync_most);
                 self.at(delay, Event::Synced(id, life));
             }
             Out::Fetch(from, meta) => {
@@ -486,52 +488,34 @@ impl World {
             Out::Close(conn) => self.hang_up(conn),
             Out::Answer(call, fate) => self.send_answer(id, call, fate),
             Out::Prepared(call, command) => self.prepared(call, *command),
-            Out::Handled(payload) => self.ledger.activity.handled(&payload),
+            Out::Handled(payload) => self.driver.handled(&payload),
             Out::Applied(entry) => {
                 self.story.mix(entry.index ^ entry.state.digest());
-                if let Some(watch) = &mut self.watch {
-                    if let Some(agreed) = watch.applied(self.now, &entry) {
-                        self.controllers.values().for_each(|controller| controller.agree(&agreed));
-                    }
-                    return;
-                }
-                let readable = match entry.outcome {
-                    Outcome::ParameterPut(_) => self.can_read(&entry.state),
-                    _ => Ok(()),
-                };
-                match readable.and_then(|()| self.ledger.applied(id, self.now, &entry)) {
-                    Ok(Some(agreed)) if self.plan.bug.is_none() => {
-                        self.controllers.values().for_each(|one| one.agree(&agreed));
-                        remember(&mut self.history, agreed);
-                    }
-                    Ok(_) => {}
-                    Err(why) => self.violate(why),
-                }
+                D::applied(self, id, &entry);
             }
             Out::Leads(term) => {
                 self.tell(&format!("controller {id} leads term {term}"));
                 let term = if self.has(Bug::TermOfAnother) { 1 } else { term };
-                if let Err(why) = self.ledger.leads(term, id) {
-                    self.violate(why);
+                if let Some(other) = self.leaders.insert(term, id).filter(|other| *other != id) {
+                    self.violate(format!("controllers {other} and {id} both lead term {term}"));
                 }
             }
-            // A rehearsal's services may follow other rules than a night's.
-            Out::Finding(_) if self.watch.is_some() => {}
+            Out::Finding(_) if !D::HEEDS_FINDINGS => {}
             Out::Violation(why) | Out::Finding(why) => self.violate(format!("controller {id}: {why}")),
         }
     }
 
     fn send(&mut self, message: &PeerMessage) {
         let (from, to) = (message.from, message.to);
-        if self.network.is_cut(from, to) || self.random.chance(self.plan.loss) {
+        if self.network.is_cut(from, to) || self.random.chance(self.conditions.loss) {
             return;
         }
         // A switch that was full, a route that was long: older than what came after it.
-        let late = self.plan.late > 0 && self.random.chance(self.plan.late);
+        let late = self.conditions.late > 0 && self.random.chance(self.conditions.late);
         let late = if late { 1_000 + self.random.below(LATE_MOST_MS) } else { 0 };
-        let copies = if self.random.chance(self.plan.doubled) { 2 } else { 1 };
+        let copies = if self.random.chance(self.conditions.doubled) { 2 } else { 1 };
         for _ in 0..copies {
-            let delay = 1 + self.random.below(self.plan.delay_most);
+            let delay = 1 + self.random.below(self.conditions.delay_most);
             self.at(late + delay, Event::Peer(Box::new(message.clone())));
         }
     }
@@ -555,6 +539,6 @@ impl World {
 
     /// Whether this bug is planted.
     pub(crate) fn has(&self, bug: Bug) -> bool {
-        self.plan.bug == Some(bug)
+        self.bug == Some(bug)
     }
 }

@@ -18,8 +18,8 @@ use drydock_proto::elasticloadbalancingv2::{
     RegisterTargetsInput, Tag, TargetDescription, TargetGroup, TargetGroupAttribute, TargetHealthStateEnum,
     TargetTypeEnum,
 };
-use drydock_rehearsal::{Operation, Setting};
-use drydock_simulator::rehearsal::scenario::TargetGroupChange;
+use drydock_rehearsal::scenario::TargetGroupChange;
+use drydock_simulate::{Operation, Setting};
 
 use crate::shared::inputs::replace;
 

@@ -158,7 +158,7 @@ impl DefinitionFile {
 
     /// The request, where a rehearsal can take it.
     pub(super) fn checked(&self) -> Result<RegisterTaskDefinitionRequest, Failure> {
-        self.source.iter().try_for_each(|source| drydock_rehearsal::check_definition(&self.request, source))?;
+        self.source.iter().try_for_each(|source| drydock_simulate::check_definition(&self.request, source))?;
         Ok(self.request.clone())
     }
 

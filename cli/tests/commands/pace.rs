@@ -5,9 +5,9 @@ use std::io::{BufRead as _, BufReader, Write as _};
 use std::net::TcpListener;
 use std::path::PathBuf;
 
-use drydock_simulator::rehearsal::pace::{Memory, learn};
-use drydock_simulator::rehearsal::scenario::Scenario;
-use drydock_simulator::rehearsal::{self, Materials};
+use drydock_rehearsal::pace::{Memory, learn};
+use drydock_rehearsal::scenario::Scenario;
+use drydock_rehearsal::{self as rehearsal, Materials};
 use serde_json::{Value, from_value, json};
 use tempfile::TempDir;
 

@@ -1,10 +1,10 @@
 //! The times that a rehearsal learns from a cluster's history, and the range that it predicts.
 
 use drydock_proto::control::ClusterDelays;
-use drydock_simulator::rehearsal::Materials;
-use drydock_simulator::rehearsal::pace::{Memory, learn};
-use drydock_simulator::rehearsal::scenario::{Image, Scenario};
-use drydock_simulator::rehearsal::units::{Prediction, Span, Times};
+use drydock_rehearsal::Materials;
+use drydock_rehearsal::pace::{Memory, learn};
+use drydock_rehearsal::scenario::{Image, Scenario};
+use drydock_rehearsal::units::{Prediction, Span, Times};
 use serde_json::{Value, from_value, json};
 
 /// The milliseconds between two deployments of a history.

@@ -15,9 +15,9 @@ use super::{Controller, Out, Waits};
 use crate::bugs::Bug;
 
 /// Stands for a key for secrets: the first byte of what is encrypted with it.
-pub(crate) type KeyId = u8;
+pub type KeyId = u8;
 /// The one that most controllers have.
-pub(crate) const RIGHT_KEY: KeyId = 1;
+pub const RIGHT_KEY: KeyId = 1;
 /// Bytes of what is encrypted.
 const SEALED_BYTES: usize = 64;
 
@@ -34,13 +34,13 @@ pub(super) struct Known {
 
 impl Controller {
     /// It has the previous release's program until it gets another one.
-    pub(crate) const fn released(&mut self) {
+    pub const fn released(&mut self) {
         self.has_releases = true;
         self.program = SCHEMA_RELEASED;
     }
 
     /// Has the newest program from its next start on, and says whether it had another one.
-    pub(crate) const fn upgrade(&mut self) -> bool {
+    pub const fn upgrade(&mut self) -> bool {
         let old = self.program < SCHEMA || self.reads < SCHEMA;
         self.program = SCHEMA;
         old

@@ -10,11 +10,11 @@ use crate::bugs::Bug;
 
 /// Both may be wrong, each in its way.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Clocks {
+pub struct Clocks {
     /// What the wall clock would have said when the world began.
-    pub(crate) began: Millis,
+    pub began: Millis,
     /// Since when the machine sleeps.
-    pub(crate) asleep_since: Option<Moment>,
+    pub asleep_since: Option<Moment>,
     /// For so long it has slept: the clock that only grows stood still.
     slept: Millis,
 }
@@ -71,7 +71,7 @@ impl Controller {
     }
 
     /// The state's time, as it has it.
-    pub(crate) fn time(&self, now: Moment) -> Millis {
+    pub fn time(&self, now: Moment) -> Millis {
         let mut pace = self.pace;
         pace.now(self.clocks.running(now))
     }

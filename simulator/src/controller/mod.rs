@@ -6,9 +6,11 @@ mod calls;
 mod clocks;
 mod file;
 mod planted;
+mod promises;
 mod replica;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, channel};
 
@@ -22,22 +24,26 @@ use drydock_model::arn::Scope;
 use drydock_proto::agent::controller_message::Message as Down;
 use drydock_proto::agent::{Controllers, Redirect, Refused};
 use drydock_state::command::SCHEMA;
-use drydock_state::{Command, Envelope, Key, Millis, Outcome, State, codec};
+use drydock_state::{Command, Envelope, Key, Millis, Outcome, Plan, State, codec};
 
 use self::alike::Known;
 pub(crate) use self::alike::{KeyId, RIGHT_KEY};
 use self::clocks::Clocks;
 use self::file::Chunks;
 use self::planted::Stray;
+use self::promises::Promises;
 use crate::bugs::Bug;
-use crate::checks::Promises;
 use crate::leader::{Conn, Leader, Want, Who};
 use crate::machine::{Agreed, Entry, History, Machine, SERVICES, Told};
 use crate::random::Random;
+use crate::tampering::Tampering;
 use crate::timers::{Host, SharedMetrics};
 
 /// Names a client's call.
-pub(crate) type Call = u64;
+pub type Call = u64;
+
+/// Looks at a plan, with the state and the time at which it was decided.
+pub type PlanCheck = fn(&State, Millis, &Plan) -> Result<(), String>;
 
 /// A snapshot file: durable and whole.
 type SnapshotFile = (SnapshotMeta, Chunks);
@@ -80,13 +86,15 @@ enum Waits {
 }
 
 /// The machine.
-pub(crate) struct Controller {
+pub struct Controller {
     id: RaftId,
     scope: Scope,
     addresses: Vec<String>,
     first: Membership,
     members: Membership,
     bug: Option<Bug>,
+    /// What its bug does to requests, decisions and states.
+    pub tampering: Option<Rc<dyn Tampering>>,
     disk: MemoryDisk,
     store: MemoryStore,
     pub(crate) files: BTreeMap<(u64, u64), SnapshotFile>,
@@ -102,7 +110,8 @@ pub(crate) struct Controller {
     stray: Option<Stray>,
     /// Counts starts: what was meant for an earlier one is void.
     pub(crate) life: u64,
-    pub(crate) paused_until: Moment,
+    /// The thread that decides stands still until then.
+    pub paused_until: Moment,
     inbox: Vec<Input>,
     ticks: u64,
     writing: Option<WriteBatch>,
@@ -115,35 +124,38 @@ pub(crate) struct Controller {
     index: u64,
     /// Whether the world hears of each entry, with the state that it led to. Where it doesn't, applying and writing have
     /// processors of their own.
-    pub(crate) tells: bool,
-    /// A rehearsal ignores the checkers' findings, and the check of a plan visits all tasks of its services.
-    pub(crate) checks_plans: bool,
+    pub tells: bool,
+    /// What it objects to is a finding.
+    pub check_plan: Option<PlanCheck>,
     /// Bytes of all payloads that were committed.
-    pub(crate) log_bytes: u64,
+    pub log_bytes: u64,
     counted: u64,
     leads: Option<u64>,
     leader: Option<Leader>,
     /// Present if its leader runs timers.
     pub(crate) metrics: Option<SharedMetrics>,
     /// Whether clients' requests to services pass the entrance here.
-    pub(crate) has_entrance: bool,
+    pub has_entrance: bool,
     /// Otherwise it has only [`SERVICES`].
     pub(crate) has_all_services: bool,
-    pub(crate) leader_hint: Option<RaftId>,
+    /// Whom it takes for the leader.
+    pub leader_hint: Option<RaftId>,
     random: Random,
-    pub(crate) clocks: Clocks,
+    /// Those of its machine.
+    pub clocks: Clocks,
     /// What its file of keys for secrets holds.
-    pub(crate) key_file: Vec<KeyId>,
-    /// The schema of log entries that its program reads, and the one that it starts with the next time.
-    pub(crate) reads: u32,
-    pub(crate) program: u32,
+    pub key_file: Vec<KeyId>,
+    /// The schema of log entries that its program reads.
+    pub reads: u32,
+    /// The schema that its next start reads.
+    pub program: u32,
     /// Whether controllers of two releases meet.
     pub(crate) has_releases: bool,
     known: Known,
     pace: Pace,
     standstill: Standstill,
     /// Whether it notices that it stood still.
-    pub(crate) looks_back: bool,
+    pub looks_back: bool,
     pub(crate) wake_at: Option<Moment>,
     /// The moment of the present turn.
     turn_at: Moment,
@@ -161,6 +173,7 @@ impl Controller {
             first,
             members: Membership::default(),
             bug,
+            tampering: None,
             store: disk.open(),
             disk,
             files: BTreeMap::new(),
@@ -183,7 +196,7 @@ impl Controller {
             state: Arc::default(),
             index: 0,
             tells: true,
-            checks_plans: true,
+            check_plan: None,
             log_bytes: 0,
             counted: 0,
             leads: None,
@@ -201,7 +214,7 @@ impl Controller {
             known: Known::default(),
             pace: Pace::default(),
             standstill: Standstill::default(),
-            looks_back: false,
+            looks_back: true,
             wake_at: None,
             turn_at: 0,
             dirty: BTreeSet::new(),
@@ -210,9 +223,11 @@ impl Controller {
     }
 
     /// A new one that is to join in its place.
-    pub(crate) fn successor(&self, id: RaftId) -> Self {
+    pub fn successor(&self, id: RaftId) -> Self {
         let new = Self::new(id, self.scope.clone(), self.addresses.clone(), Membership::default(), self.bug);
         Self {
+            tampering: self.tampering.clone(),
+            check_plan: self.check_plan,
             has_releases: self.has_releases,
             looks_back: self.looks_back,
             metrics: self.metrics.clone(),
@@ -223,34 +238,38 @@ impl Controller {
     }
 
     /// Who belongs to the cluster, as far as it knows.
-    pub(crate) const fn members(&self) -> &Membership {
+    pub const fn members(&self) -> &Membership {
         &self.members
     }
 
     /// Proposes a change of the members.
-    pub(crate) fn change(&mut self, change: MemberChange) {
+    pub fn change(&mut self, change: MemberChange) {
         let tag = self.tag(Waits::Nobody);
         self.input(Input::Change { tag, change });
     }
 
-    pub(crate) fn is_up(&self) -> bool {
+    /// Whether its process runs.
+    pub fn is_up(&self) -> bool {
         self.core.is_some()
     }
 
-    pub(crate) fn leads_now(&self) -> Option<u64> {
+    /// The term that it leads.
+    pub fn leads_now(&self) -> Option<u64> {
         self.leader.as_ref().map(|leader| leader.term)
     }
 
-    pub(crate) fn state(&self) -> (&State, u64) {
+    /// Its state, and the last entry in it.
+    pub fn state(&self) -> (&State, u64) {
         (&self.state, self.index)
     }
 
-    pub(crate) const fn writes_snapshot(&self) -> bool {
+    /// Whether a snapshot is being written.
+    pub const fn writes_snapshot(&self) -> bool {
         self.writes_file.is_some()
     }
 
     /// The last entry that it has applied, and the digest of its state.
-    pub(crate) fn applied(&self) -> (u64, u64) {
+    pub fn applied(&self) -> (u64, u64) {
         let elsewhere = self.core.as_ref().and_then(|core| core.state_machine().elsewhere());
         elsewhere.map_or_else(|| (self.index, self.state.digest()), |seen| (seen.index, seen.state.digest()))
     }
@@ -283,7 +302,8 @@ impl Controller {
         self.promises.kept(&self.disk)?;
         let (tell, told) = channel();
         let (agree, agreed) = channel();
-        let bug = self.bug.filter(|bug| !bug.is_of_one_replica() || self.id == 2);
+        let has_bug = self.bug.is_some_and(|bug| !bug.is_of_one_replica() || self.id == 2);
+        let tampering = self.tampering.as_ref().filter(|_| has_bug).map(|tampering| tampering.replica());
         let file = self.files.get(&(boot.snapshot.term, boot.snapshot.index)).filter(|_| boot.snapshot.has_file());
         if boot.snapshot.has_file() && file.is_none() {
             return Err("the snapshot that the log points to isn't there".to_owned());
@@ -293,7 +313,7 @@ impl Controller {
         self.told = Some(told);
         self.agreed = Some(agree);
         let services = if self.has_all_services { &drydock_services::ALL } else { &SERVICES };
-        let machine = Machine::new(services, tell, bug, history, agreed);
+        let machine = Machine::new(services, tell, tampering, history, agreed);
         let machine = if self.tells { machine } else { machine.aside() };
         self.core = Some(Core::new(config, &boot, machine, chunks, seed).map_err(|error| error.to_string())?);
         self.random = Random::new(seed);
@@ -327,7 +347,8 @@ impl Controller {
         self.disk.crash(survive);
     }
 
-    pub(crate) fn fail_next_sync(&self) {
+    /// Makes its disk's next sync fail.
+    pub fn fail_next_sync(&self) {
         self.disk.fail_next_sync();
     }
 
@@ -462,7 +483,8 @@ impl Controller {
                 self.dirty.clear();
                 self.pace.lead(self.state.now(), self.clocks.wall(now), self.clocks.running(now));
                 let (scope, addresses) = (self.scope.clone(), self.addresses.clone());
-                self.leader = Some(Leader::new(term, (scope, addresses), &self.state, self.bug, now));
+                self.leader =
+                    Some(Leader::new(term, (scope, addresses), &self.state, (self.bug, self.tampering.clone()), now));
                 self.out.push(Out::Leads(term));
             }
         }

@@ -7,9 +7,7 @@ use drydock_proto::ecs::TaskDefinition;
 use drydock_state::{Command, Millis, Outcome};
 
 use super::{Call, Controller, Out, Waits};
-use crate::bend;
 use crate::bugs::Bug;
-use crate::checks::check_plan;
 use crate::leader::Conn;
 
 /// Changes of manifests, in a thousand, that a planted bug loses.
@@ -39,19 +37,22 @@ impl Controller {
                 let term = self.leads_now().unwrap_or_default();
                 run.request.client_token = run.request.client_token.take().map(|token| format!("{token}-{term}"));
             }
-            (Some(bug), Command::Call(write)) => bend::request(bug, write),
             _ => {}
         }
-        crate::queues::planted(self.bug, &command).unwrap_or(command)
+        if let Some(tampering) = &self.tampering {
+            tampering.request(&mut command);
+        }
+        command
     }
 
     /// The deciders said something: it is looked at before it is proposed.
     pub(super) fn decided(&mut self, proposal: &mut Proposal, now_ms: Millis) {
         proposal.now_ms = now_ms;
-        bend::decided(self.bug, &self.state, &mut proposal.command);
+        if let Some(tampering) = &self.tampering {
+            tampering.decision(&self.state, &mut proposal.command);
+        }
         if let Command::Plan(plan) = &proposal.command
-            && self.tells
-            && self.checks_plans
+            && let Some(check_plan) = self.check_plan
             && let Err(why) = check_plan(&self.state, now_ms.max(self.state.now()), plan)
         {
             self.out.push(Out::Finding(why));

@@ -253,18 +253,21 @@ const TABLE: &[Row] = &[
     Row { krate: "drydock-linearizable", ours: &[], others: Some(&[]), never: OUTSIDE },
     Row {
         krate: "drydock-simulator",
-        ours: &[
-            "drydock-leader",
-            "drydock-consensus",
-            "drydock-engine",
-            "drydock-linearizable",
-            "drydock-requests",
-            "drydock-resolver",
-            "drydock-routing",
-            "drydock-services",
-        ],
+        ours: &["drydock-leader", "drydock-consensus", "drydock-engine", "drydock-requests", "drydock-services"],
         // Files alone of all that is outside: a crowd's snapshots don't fit into memory.
-        others: Some(&["http", "prost", "serde", "serde_json", "tempfile"]),
+        others: Some(&["prost", "serde_json", "tempfile"]),
+        never: &["bollard", "clap"],
+    },
+    Row {
+        krate: "drydock-rehearsal",
+        ours: &["drydock-simulator"],
+        others: Some(&["prost", "serde", "serde_json"]),
+        never: &["bollard", "clap"],
+    },
+    Row {
+        krate: "drydock-fault-tests",
+        ours: &["drydock-linearizable", "drydock-resolver", "drydock-routing", "drydock-simulator"],
+        others: Some(&["http", "prost", "serde_json"]),
         never: &["bollard", "clap"],
     },
     Row {
@@ -275,12 +278,12 @@ const TABLE: &[Row] = &[
     },
     Row { krate: "drydock-project", ours: &["drydock-client"], others: None, never: SERVERS },
     Row {
-        krate: "drydock-rehearsal",
-        ours: &["drydock-client", "drydock-controller", "drydock-node-agent", "drydock-simulator"],
+        krate: "drydock-simulate",
+        ours: &["drydock-client", "drydock-controller", "drydock-node-agent", "drydock-rehearsal"],
         others: None,
         never: &[],
     },
-    Row { krate: "drydock-commands", ours: &["drydock-rehearsal"], others: None, never: &[] },
+    Row { krate: "drydock-commands", ours: &["drydock-simulate"], others: None, never: &[] },
     Row { krate: "drydock-local", ours: &["drydock-commands", "drydock-project"], others: None, never: &[] },
     Row { krate: "drydock-stand-ins", ours: &["drydock-account", "drydock-client"], others: None, never: SERVERS },
     Row { krate: "drydock-terraform", ours: &["drydock-project", "drydock-stand-ins"], others: None, never: SERVERS },
@@ -291,14 +294,15 @@ const TABLE: &[Row] = &[
         others: None,
         never: &[],
     },
-    Row { krate: "drydock-cli", ours: &["drydock-dev"], others: None, never: &[] },
+    Row { krate: "drydock-cli", ours: &["drydock-dev"], others: None, never: &["drydock-fault-tests"] },
     Row { krate: "drydock-recordings", ours: &["drydock-simulator"], others: None, never: &[] },
     Row { krate: "drydock-tests", ours: &["drydock-cli", "drydock-recordings"], others: None, never: &[] },
     Row { krate: "drydock-sdk-tests", ours: &["drydock-tests"], others: None, never: &[] },
     Row { krate: "drydock-features", ours: &["drydock-tests", "drydock-proto-build"], others: None, never: &[] },
 ];
 
-const FOR_TESTS: [&str; 7] = [
+const FOR_TESTS: [&str; 8] = [
+    "drydock-fault-tests",
     "drydock-reconcile",
     "drydock-requests",
     "drydock-resolver",

@@ -33,6 +33,8 @@ const PURE: &[&str] = &[
     "node-agent/edge/routing",
     "node-agent/resolver",
     "simulator",
+    "simulator/faults",
+    "simulator/rehearsal",
 ];
 /// What each pure crate's clippy.toml bans at least.
 const BANNED_IN_PURE: &[&str] = &[

@@ -9,7 +9,7 @@ use drydock_client::context::Context;
 use drydock_client::failure::Failure;
 use drydock_client::output::words::name_of;
 use drydock_proto::ecs::{Service, UpdateServiceRequest, UpdateServiceResponse};
-use drydock_rehearsal::Next;
+use drydock_simulate::Next;
 
 use super::express::flags::ExpressFlags;
 use super::probe::ProbeFlags;
@@ -72,7 +72,7 @@ pub(crate) async fn run(context: &Context, arguments: Arguments) -> Result<(), F
             (None, Some(name)) => Next::Registered(name.clone()),
             (None, None) => Next::Same,
         };
-        Box::pin(drydock_rehearsal::before_deployment(context, name_of(&service), next, Vec::new(), scenario)).await?;
+        Box::pin(drydock_simulate::before_deployment(context, name_of(&service), next, Vec::new(), scenario)).await?;
     }
     let start = Box::pin(start(context, &service, task_definition, file));
     if let Some(probe) = probe {

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use drydock_client::context::Context;
 use drydock_client::failure::Failure;
 use drydock_kit::resources::{camel, items, text};
-use drydock_rehearsal::{Next, Setting};
+use drydock_simulate::{Next, Setting};
 use drydock_stacks::templates::changes::{properties, resource_changes};
 use serde_json::Value;
 
@@ -56,7 +56,7 @@ pub(super) async fn rehearse(context: &Context, proposed: &Value, scenario: Opti
         let [name, cluster] = [0, 1].map(|at| arn.rsplit('/').nth(at).unwrap_or_default());
         let context = Context { cluster: cluster.to_owned(), cluster_is_named: true, ..context.clone() };
         let settings = settings(proposed, service).map_err(Failure::Usage)?;
-        Box::pin(drydock_rehearsal::before_deployment(&context, name, next, settings, scenario.cloned())).await?;
+        Box::pin(drydock_simulate::before_deployment(&context, name, next, settings, scenario.cloned())).await?;
         has_played = true;
     }
     if !has_played {

@@ -2,8 +2,8 @@
 //! real. The tasks stand for an application that starts without trouble, because the other rules judge whether it does.
 
 use drydock_check::change::{Course, Pace};
-use drydock_simulator::rehearsal::scenario::Scenario;
-use drydock_simulator::rehearsal::{Materials, rehearse};
+use drydock_rehearsal::scenario::Scenario;
+use drydock_rehearsal::{Materials, rehearse};
 use serde_json::{Value, json};
 
 /// A larger service is rehearsed with this many tasks. From here on, one percent is at least one task, so rounding no longer matters.

@@ -6,8 +6,8 @@ use std::ops::Range;
 use std::time::Duration;
 
 use drydock_edge::probe::Fault;
-use drydock_rehearsal::with_margin;
-use drydock_simulator::rehearsal::units::Span;
+use drydock_rehearsal::units::Span;
+use drydock_simulate::with_margin;
 use drydock_state::row::FAST_DIVISOR;
 use serde::Serialize;
 
