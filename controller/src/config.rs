@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 
+pub use drydock_data_folder::keys::KEY_RESCUED;
 use drydock_explain::defaults::{DEFAULT_ACCOUNT, DEFAULT_REGION};
 use drydock_model::browsers::PublicNames;
 use drydock_service_io::host::clock::Clocks;
@@ -20,8 +21,6 @@ use crate::limits::{MEMBERS_INITIAL_MAX, NAME_BYTES_MAX};
 
 /// The end of the name of an empty file beside a key for secrets. It says that a backup needs that key.
 pub const KEY_HAS_BACKUPS: &str = "has-backups";
-/// The same for the copy that a running controller makes when the file loses a key.
-pub const KEY_RESCUED: &str = "rescued";
 
 /// Everything that a controller is told at its start.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

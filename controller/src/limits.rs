@@ -3,7 +3,11 @@
 
 use std::time::Duration;
 
+pub use drydock_aws_http::limits::*;
+pub use drydock_data_folder::limits::*;
+pub use drydock_peers::limits::*;
 pub use drydock_service_io::limits::*;
+pub use drydock_storage_api::limits::*;
 pub use drydock_wire::limits::*;
 
 // --- Configuration ---------------------------------------------------------------------------------------------
@@ -28,12 +32,6 @@ pub const ONE_MACHINE_LIVENESS_MS: u64 = 1_000;
 /// How often a follower's clock takes over the state's time.
 pub const STATE_TIME_LOOK: Duration = Duration::from_millis(500);
 
-/// Times at which a controller looks how much room its disk has.
-pub const ROOM_LOOK: Duration = Duration::from_secs(2);
-
-/// Bytes of its disk below which a controller says that it is full. The log has some files in reserve, so it goes on for a while.
-pub const ROOM_BYTES_MIN: u64 = 64 * 1_024 * 1_024;
-
 /// A controller whose log or disk has made no progress for this long is unhealthy.
 pub const STALL_MIN: Duration = Duration::from_secs(5);
 
@@ -45,57 +43,24 @@ pub const STANDSTILL_CLIENTS_MAX: usize = 100_000;
 
 // --- Peers -----------------------------------------------------------------------------------------------------
 
-/// Raft messages that wait for one peer. One more: it is dropped and raft is told that the peer is unreachable.
-pub const PEER_QUEUE_MESSAGES_MAX: usize = 1_024;
-/// Bytes of raft messages that wait for one peer (a single larger message still goes alone). At the bound as above.
-pub const PEER_QUEUE_BYTES_MAX: usize = 8 * 1024 * 1024;
-/// Bytes of one message on the peers' port, in either direction. A larger one ends the stream.
-pub const PEER_MESSAGE_BYTES_MAX: usize = DATA_REQUEST_BYTES_MAX / 3 * 4 + 64 * 1024;
+const _: () = assert!(DATA_REQUEST_BYTES_MAX / 3 * 4 < PEER_MESSAGE_BYTES_MAX);
 const _: () = assert!(drydock_consensus::config::PEER_MESSAGE_BYTES_MAX <= DATA_REQUEST_BYTES_MAX);
-/// Bytes of a request with records or items. A larger request is refused. Followers forward it to the leader, with CBOR's bytes as Base64.
-pub const DATA_REQUEST_BYTES_MAX: usize = 16 * 1024 * 1024;
-/// First wait before a lost peer is dialled again; it doubles up to [`PEER_REDIAL_MAX`]. Kept short, since a leader
-/// that can't reach a restarted peer starves it into an election.
-pub const PEER_REDIAL_MIN: Duration = Duration::from_millis(20);
-/// Longest wait before a lost peer is dialled again.
-pub const PEER_REDIAL_MAX: Duration = Duration::from_millis(400);
-/// Wait before a peer is dialled again that refuses this controller (another cluster's, or another disk's): only an
-/// operator changes that.
-pub const PEER_REFUSED_WAIT: Duration = Duration::from_secs(2);
-/// Wait for a TCP connection to a peer; then it counts as lost.
-pub const PEER_CONNECT_MAX: Duration = Duration::from_millis(800);
-/// A ping goes out this often on a connection to a peer that has a call open. Raft notices a silent peer by itself, so pings only replace
-/// a connection that would be slow to wake when the peer is back.
-pub const PEER_KEEPALIVE_INTERVAL: Duration = Duration::from_secs(1);
-/// A connection without an answer to a ping for this long is closed, which fails the writes that it carries. A ping waits behind large
-/// requests and for a busy processor, so this is much longer than an election.
-pub const PEER_KEEPALIVE_TIMEOUT: Duration = Duration::from_secs(4);
-/// The same two on connections that peers have dialled. They watch those themselves: these pings only clear away what a peer that is gone
+/// The interval and the timeout of pings on connections that peers have dialled. They watch those themselves: these pings only clear away what a peer that is gone
 /// has left.
 pub const PEER_SERVED_KEEPALIVE: Duration = Duration::from_secs(10);
-/// Replaces all three between controllers on one machine, where the kernel closes the connections of a process that ends.
-pub const ONE_MACHINE_KEEPALIVE: Duration = Duration::from_secs(60);
-/// HTTP/2 flow-control window of a peer's stream and connection, in bytes.
-pub const PEER_WINDOW_BYTES: u32 = 4 * 1024 * 1024;
 /// Wait for the hello on a new stream; then the stream is closed.
 pub const PEER_HELLO_MAX: Duration = Duration::from_secs(2);
 /// Bytes of snapshot in one message.
 pub const SNAPSHOT_PART_BYTES: usize = 1024 * 1024;
 /// Parts of a snapshot read ahead of a slow receiver. The file is read no faster than that.
 pub const SNAPSHOT_PARTS_AHEAD_MAX: usize = 2;
-/// Wait for the next part of a snapshot; then the fetch has failed (and is resumed when it is offered again).
-pub const SNAPSHOT_PART_MAX: Duration = Duration::from_secs(10);
 
-/// Bytes of a blob that are read, written or sent at a time.
-pub const BLOB_PART_BYTES: usize = 256 * 1024;
-/// Wait for the next of them from a peer; then another one is asked.
+/// Wait for the next part of a blob from a peer; then another one is asked.
 pub const BLOB_PART_MAX: Duration = Duration::from_secs(10);
 /// Wait for a peer to have fetched a new blob; then it doesn't count towards the majority.
 pub const BLOB_KEEP_MAX: Duration = Duration::from_secs(8 * 60);
 /// Times that a peer is asked to keep a blob; then the same.
 pub const BLOB_TRIES_MAX: usize = 4;
-/// Room on the disk below which no blob is written: the log needs it more.
-pub const BLOB_ROOM_BYTES_MIN: u64 = 4 * ROOM_BYTES_MIN;
 /// A blob stays for this long after it was written, and after the state last referred to it: a write or a read may be under way.
 pub const BLOB_GRACE: Duration = Duration::from_secs(10 * 60);
 const _: () = assert!(BLOB_KEEP_MAX.as_secs() + FORWARD_MAX.as_secs() < BLOB_GRACE.as_secs());
@@ -105,8 +70,6 @@ pub const BLOBS_LOOK: Duration = Duration::from_secs(30);
 pub const BLOBS_LATE: Duration = Duration::from_secs(2);
 /// Missing blobs that are fetched at the same time. The others wait.
 pub const BLOB_FETCHES_MAX: usize = 4;
-/// A blob up to this size is hashed before every read. A larger blob is hashed first only if its file has changed.
-pub const BLOB_ALWAYS_VERIFIED_BYTES_MAX: u64 = 1_024 * 1_024;
 /// The pause after each part that the background verification reads, which limits it to 10 MiB or 40 files a second.
 pub const BLOB_SCRUB_PAUSE: Duration = Duration::from_millis(25);
 /// The pause between two rounds of the background verification.
@@ -117,14 +80,8 @@ pub const BLOB_AUDIT_MAX: Duration = Duration::from_secs(4);
 pub const BLOB_AUDIT_PAUSE_MIN: Duration = Duration::from_millis(100);
 /// Digests in one message of such a list.
 pub const BLOB_DIGESTS_PER_MESSAGE: usize = 10_000;
-/// Uploads of layers that wait for their next request. One more: the one that has waited longest is given up.
-pub const LAYER_UPLOADS_MAX: usize = 256;
-/// One that has waited for so long is given up, too.
-pub const LAYER_UPLOAD_IDLE_MAX: Duration = Duration::from_secs(10 * 60);
 /// For so long a password of the registry is taken, in milliseconds, as on AWS.
 pub const REGISTRY_LOGIN_MS: u64 = 12 * 3_600_000;
-/// Bytes of a host and port by which the registry is known. Under a longer one repositories have AWS's names.
-pub const REGISTRY_ADDRESS_BYTES_MAX: usize = 260;
 
 // --- Logs ------------------------------------------------------------------------------------------------------
 
@@ -299,9 +256,7 @@ pub const BACKUP_PARTS_AHEAD_MAX: usize = 2;
 pub const BACKUP_STALL_MAX: Duration = Duration::from_secs(60);
 /// Wait for a change of the membership or of the leader; then it isn't known whether it took place.
 pub const MEMBERSHIP_MAX: Duration = Duration::from_secs(10);
-/// Time after which a controller that can't be reached is worth a line in the log: a restart takes less.
-pub const UNREACHED_MIN: Duration = Duration::from_secs(3);
-/// The same for a new controller that the others have taken and don't reach.
+/// Like [`UNREACHED_MIN`], for a new controller that the others have taken and don't reach.
 pub const JOINER_UNREACHED_MIN: Duration = Duration::from_secs(10);
 /// Wait of a controller that founds a cluster for another one that listens, and doesn't say whether it has one without it.
 pub const FOUNDING_ASK_MAX: Duration = Duration::from_secs(5);
@@ -328,50 +283,11 @@ pub const FOREIGN_LEADERLESS_MIN: Duration = Duration::from_secs(2);
 /// Wait for the answer.
 pub const FOREIGN_ASK_MAX: Duration = Duration::from_secs(1);
 
-/// Bytes of a request on the AWS wire that may carry a zip in base64. A larger request is refused.
-pub const FUNCTION_REQUEST_BYTES_MAX: usize = 70_167_211;
-/// Bytes of a request that carries ECR's largest part of a layer, 20 MiB, in Base64. A larger request is refused.
-pub const LAYER_PART_REQUEST_BYTES_MAX: usize = 27 << 20;
 /// Invocations that the leader's timers have under way, in total and for one function. Further invocations wait.
 pub const TIMER_INVOCATIONS_MAX: usize = 512;
 
-/// Connections to the AWS port that are served at once, and no more than half the files that the process may have open: one
-/// that is idle costs some 20 KiB. One more gets HTTP 503 with AWS's `ThrottlingException`.
-pub const AWS_CONNECTIONS_MAX: usize = 10_000;
-/// Connections to the AWS port that are being refused at once, and no more than a sixteenth of the files. One more isn't
-/// taken yet: the system keeps it.
-pub const AWS_REFUSALS_MAX: usize = 1_024;
-/// Wait for a refused client to send its headers, and then to take the answer; then the connection is closed.
-pub const AWS_REFUSED_MAX: Duration = Duration::from_secs(5);
-/// Bytes of a request's headers on the AWS wire. More is refused with HTTP 431.
-pub const AWS_HEAD_BYTES_MAX: usize = 64 * 1024;
-/// Wait for the headers of a request on the AWS wire, from the begin of the connection or from the answer before: then the
-/// connection is closed. AWS's load balancers close idle connections after the same time, so clients know it.
-pub const AWS_HEAD_MAX: Duration = Duration::from_secs(60);
-/// A client of the AWS wire that takes nothing of its answer for this long loses its connection.
-pub const AWS_STALL_MAX: Duration = Duration::from_secs(30);
-/// Wait after a connection to the AWS port couldn't be taken for want of files or memory.
-pub const AWS_ACCEPT_RETRY: Duration = Duration::from_millis(50);
-/// Bytes of bodies and of answers that the AWS wire holds, above which no more requests begin: they are refused with
-/// `ThrottlingException`. Ten thousand requests at once for a hundred tasks each would hold gigabytes.
-pub const AWS_HELD_BYTES_MAX: usize = 128 * 1024 * 1024;
 /// Files that the process asks to have open: enough for [`drydock_leader::limits::SESSIONS_MAX`] and [`AWS_CONNECTIONS_MAX`] together.
 pub const FILES_WANTED: u64 = 65_536;
-/// Wait for the body of a request on the AWS wire.
-pub const AWS_BODY_MAX: Duration = Duration::from_secs(30);
-/// Bytes beyond its limit that are read of a body on the AWS wire, to refuse it; then the connection is closed.
-pub const AWS_BODY_READ_MAX: usize = 64 * 1024 * 1024;
-/// Requests that are with another cloud (`aws.fallback_endpoint`), and no more than an eighth of the files that the process may have open. One
-/// more is refused with `ThrottlingException`.
-pub const FALLBACK_REQUESTS_MAX: usize = 1_000;
-/// Wait for a connection to it; then the request is refused.
-pub const FALLBACK_CONNECT_MAX: Duration = Duration::from_secs(5);
-/// Wait for its answer, and for each further part of that: as long as a Lambda function may run. Then the request has failed, or its
-/// connection is closed.
-pub const FALLBACK_ANSWER_MAX: Duration = Duration::from_mins(15);
-/// Bytes of a body that is handed on, of which only what is under way is held: S3's largest object in one request, with the
-/// signatures of its parts. A longer one is refused or cut off.
-pub const FALLBACK_BODY_BYTES_MAX: u64 = 6 * 1024 * 1024 * 1024;
 /// Open pages of the dashboard that one controller keeps current. One more is told so, and tries again.
 pub const DASHBOARD_STREAMS_MAX: usize = 32;
 /// Least time between two renderings of an open page.
@@ -440,16 +356,6 @@ pub const DASHBOARD_LOGIN_MS: u64 = 12 * 3_600_000;
 pub const AUDIT_TEXT_CHARS_MAX: usize = 1_024;
 /// Bytes of the condition keys in the record of a missing permission. Further keys count as unknown when the record is judged again.
 pub const DENIAL_KEYS_BYTES_MAX: usize = 2_048;
-/// At this size, the audit trail continues in a new file.
-pub const AUDIT_FILE_BYTES_MAX: u64 = 64 << 20;
-/// Files of the audit trail. The oldest is deleted.
-pub const AUDIT_FILES_MAX: usize = 16;
-/// Events that wait for the disk. Further events are dropped, and the log says so.
-pub const AUDIT_WAITING_MAX: usize = 65_536;
-/// Events are collected for this long, and then written together.
-pub const AUDIT_PAUSE: Duration = Duration::from_millis(50);
-/// Refusals that a controller records in a minute, so that a flood of them can't quickly displace the trail. Others are dropped.
-pub const AUDIT_REFUSALS_MAX: usize = 600;
 /// Events in one response. A larger limit is refused.
 pub const AUDIT_EVENTS_MAX: u32 = 10_000;
 /// The timeout for another controller's part of the audit trail.

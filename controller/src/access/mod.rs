@@ -1,7 +1,7 @@
 //! The impure half of access control; `drydock_access` has the rules. This file holds the members' certificate authority, which is
 //! separate from the authority of load balancers, because users can get certificates for any name from that one.
 
-pub(crate) mod audit;
+mod audit;
 mod authorization;
 pub(crate) mod automation;
 mod calls;
@@ -21,8 +21,8 @@ use std::time::Duration;
 
 use ctutils::CtEq as _;
 use drydock_access::{AccessChange, Change, Trust, users};
-use drydock_model::error::Origin;
-use drydock_model::error::{AwsError, ExceptionName};
+use drydock_model::error::{AwsError, ExceptionName, Origin};
+use drydock_peers::hex;
 use drydock_proto::control::{EnrolResponse, User};
 use drydock_service_io::host::caller::Caller;
 use drydock_service_io::host::errors::ApiError;
@@ -38,7 +38,6 @@ use tonic::Code;
 use crate::config::Config;
 use crate::core::Core;
 use crate::limits::{CERTIFICATE_BACKDATING, DENIAL_WRITES_MAX, OWN_WRITE_WAIT_MAX};
-use crate::membership::peers::hex;
 
 /// The place for which the seed is sealed.
 const PLACE: &str = "members authority";

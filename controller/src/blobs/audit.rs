@@ -5,7 +5,10 @@ use std::sync::Arc;
 
 use drydock_consensus::RaftId;
 use drydock_consensus::membership::MemberChange;
+use drydock_data_folder::blobs::blocking;
 use drydock_leader::copies::Missing;
+use drydock_peers::hex;
+use drydock_peers::members::{MemberInfo, Members};
 use drydock_proto::raft::ListMissingRequest;
 use drydock_proto::raft::blobs_client::BlobsClient;
 use drydock_service_io::host::errors::ApiError;
@@ -15,11 +18,9 @@ use tokio::sync::oneshot;
 use tokio::time::{Instant, timeout_at};
 use tonic::Code;
 
-use super::{blocking, peers};
+use super::peers;
 use crate::core::Core;
 use crate::limits::{BLOB_AUDIT_MAX, BLOB_AUDIT_PAUSE_MIN, BLOB_FETCHES_MAX, BLOBS_LATE};
-use crate::membership::members::{MemberInfo, Members};
-use crate::membership::peers::hex;
 
 /// The blobs that this controller lacks, once it has applied an entry of the log. `None` if it doesn't get that far in time.
 pub(super) async fn missing_here(core: &Core, min_index: u64) -> Option<BTreeSet<String>> {

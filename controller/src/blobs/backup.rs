@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use drydock_consensus::Cipher;
 use drydock_consensus::snapshot::archive::Unpacking;
+use drydock_data_folder::blobs::{Folder, Incoming, digest_of};
 use drydock_proto::control::BackupBlobPart;
 use drydock_service_io::host::blobs::BlobError;
 use futures_util::stream::{self, BoxStream, StreamExt as _, TryStreamExt as _};
@@ -14,7 +15,6 @@ use prost::Message as _;
 use sha2::{Digest as _, Sha256};
 use tokio::sync::OwnedRwLockReadGuard;
 
-use super::folder::{Folder, Incoming, digest_of};
 use crate::core::Core;
 use crate::membership::recovery::RecoveryError;
 

@@ -1,20 +1,15 @@
 //! The bytes of images and objects, which are too large for the log. The state refers to them by their digests, and each controller keeps
-//! them in a [`folder`]. A blob is on the disks of a majority before a write refers to it ([`peers`]). Each controller fetches the blobs
+//! them in a [`Folder`]. A blob is on the disks of a majority before a write refers to it ([`peers`]). Each controller fetches the blobs
 //! that it lacks, verifies those that it has, and removes garbage ([`upkeep`]). Changes of the membership wait for copies ([`audit`]).
 //! The [`bodies`] of items and records do pass through the log, but are verified and fetched in the same way.
 
 pub(crate) mod audit;
 pub(crate) mod backup;
 pub(crate) mod bodies;
-pub(crate) mod folder;
-#[cfg(test)]
-mod model;
 pub(crate) mod peers;
-mod sums;
 pub(crate) mod upkeep;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io;
 use std::ops::Range;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -22,14 +17,14 @@ use std::sync::{Arc, Mutex, Weak};
 
 use bytes::Bytes;
 use drydock_consensus::Cipher;
+use drydock_data_folder::blobs::{Folder, Incoming, Reader, blocking};
 use drydock_kit::blobs::Blob;
 use drydock_service_io::host::blobs::{BlobError, Kept};
-use folder::{Folder, Incoming};
 use futures_util::{Stream, StreamExt as _, TryStreamExt as _, stream};
 use tokio::sync::RwLock;
 
 use crate::core::Core;
-use crate::limits::{BLOB_PART_BYTES, BLOB_ROOM_BYTES_MIN};
+use crate::limits::BLOB_ROOM_BYTES_MIN;
 
 /// Those of one controller.
 #[derive(Debug)]
@@ -43,13 +38,6 @@ pub(crate) struct Blobs {
     is_in_use: AtomicBool,
     /// Backups share this lock. No garbage is removed while they run.
     garbage: Arc<RwLock<()>>,
-}
-
-/// The disk may block, and digests take their time: not on a worker of the runtime.
-async fn blocking<T: Send + 'static>(
-    work: impl FnOnce() -> Result<T, BlobError> + Send + 'static,
-) -> Result<T, BlobError> {
-    tokio::task::spawn_blocking(work).await.map_err(io::Error::other)?
 }
 
 impl Blobs {
@@ -90,32 +78,9 @@ impl Blobs {
     /// A range of a blob that is here. The file is opened when the first part is wanted.
     fn parts(&self, digest: &str, range: Range<u64>) -> impl Stream<Item = Result<Bytes, BlobError>> + Send + use<> {
         let (folder, digest) = (Arc::clone(&self.folder), digest.to_owned());
-        let next =
-            |mut reader: folder::Reader| blocking(move || Ok(reader.next().transpose()?.map(|part| (part, reader))));
+        let next = |mut reader: Reader| blocking(move || Ok(reader.next().transpose()?.map(|part| (part, reader))));
         let opened = stream::once(blocking(move || folder.read(&digest, range)));
         opened.map_ok(move |reader| stream::try_unfold(reader, next)).try_flatten()
-    }
-}
-
-impl Incoming {
-    /// With more bytes.
-    pub(crate) async fn with(mut self, bytes: Bytes) -> Result<Self, BlobError> {
-        blocking(move || self.write(&bytes).map(|()| self)).await
-    }
-
-    /// With all that a stream has.
-    pub(crate) async fn with_all<E: From<BlobError>>(
-        mut self,
-        parts: impl Stream<Item = Result<Bytes, E>>,
-    ) -> Result<Self, E> {
-        let (mut parts, mut waiting) = (std::pin::pin!(parts), Vec::new());
-        while let Some(part) = parts.try_next().await? {
-            waiting.extend_from_slice(&part);
-            if waiting.len() >= BLOB_PART_BYTES {
-                self = self.with(std::mem::take(&mut waiting).into()).await?;
-            }
-        }
-        Ok(self.with(waiting.into()).await?)
     }
 }
 
@@ -169,14 +134,4 @@ impl Core {
             Err(error) => Err(error),
         }
     }
-}
-
-/// What is wrong with a controller's blobs, as the ends of sentences that begin with its name.
-pub(crate) fn troubles(missing: u64, has_no_room: bool) -> impl Iterator<Item = String> {
-    let noun = if missing == 1 { "blob" } else { "blobs" };
-    let missing = (missing > 0).then(|| format!("is missing {missing} {noun} (objects, image layers or snapshots)"));
-    let mib = BLOB_ROOM_BYTES_MIN / (1_024 * 1_024);
-    let full =
-        has_no_room.then(|| format!("has less than {mib} MiB of disk space, and stores no more objects or layers"));
-    missing.into_iter().chain(full)
 }

@@ -6,7 +6,11 @@ use std::sync::{Arc, PoisonError};
 
 use bytes::Bytes;
 use drydock_consensus::RaftId;
+use drydock_data_folder::blobs::{Incoming, blocking};
 use drydock_leader::copies;
+use drydock_peers::hex;
+use drydock_peers::link::endpoint;
+use drydock_peers::members::Members;
 use drydock_proto::raft::blobs_client::BlobsClient;
 use drydock_proto::raft::blobs_server::Blobs;
 use drydock_proto::raft::{
@@ -18,13 +22,9 @@ use futures_util::{StreamExt as _, TryStreamExt as _};
 use tonic::transport::Channel;
 use tonic::{Request, Response, Status, Streaming};
 
-use super::folder::Incoming;
-use super::{audit, blocking};
+use super::audit;
 use crate::core::Core;
 use crate::limits::{BLOB_DIGESTS_PER_MESSAGE, BLOB_KEEP_MAX, BLOB_PART_MAX, BLOB_TRIES_MAX, PEER_REDIAL_MAX};
-use crate::membership::members::Members;
-use crate::membership::peers::hex;
-use crate::membership::peers::link::endpoint;
 use crate::requests::forward::Forwarded;
 
 /// The bytes of a blob, or of a range of it.

@@ -4,23 +4,23 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use drydock_consensus::{RaftId, Role};
+use drydock_data_folder::blobs::troubles;
+use drydock_data_folder::disk;
 use drydock_kit::table;
 use drydock_leader::keys::Keys;
+use drydock_peers::hex;
+use drydock_peers::link::client;
+use drydock_peers::members::MemberInfo;
 use drydock_proto::control::{ClusterDelays, Controller, ControllerRole, ServiceProblem, StatusResponse};
 use drydock_proto::raft::{IdentifyRequest, IdentifyResponse, SecretsKeys};
 use drydock_service_io::host::clock::apart;
 
 use crate::access::automation;
 use crate::access::key_watch::told_by;
-use crate::blobs;
 use crate::core::Core;
 use crate::limits::{PROBLEMS_MAX, STALL_MIN, STATUS_PEER_MAX};
-use crate::membership::members::MemberInfo;
 use crate::membership::peer_watch::PeerReport;
-use crate::membership::peers::hex;
-use crate::membership::peers::link::client;
 use crate::membership::{clock_watch, migration};
-use crate::replica::disk;
 
 /// This build.
 pub(crate) const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -99,7 +99,7 @@ impl Core {
             let clock = clock_ahead_ms.and_then(clock_watch::trouble);
             let disk = told.and_then(|told| disk_trouble(&told.answer));
             let blobs = told.into_iter().flat_map(|PeerReport { answer, .. }| {
-                blobs::troubles(answer.missing_blobs(), answer.no_room_for_blobs && !answer.disk_full)
+                troubles(answer.missing_blobs(), answer.no_room_for_blobs && !answer.disk_full)
             });
             let mut trouble: Vec<String> =
                 key.into_iter().map(str::to_owned).chain(disk).chain(clock).chain(blobs).collect();

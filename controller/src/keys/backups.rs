@@ -3,16 +3,16 @@
 use std::path::{Path, PathBuf};
 
 use drydock_consensus::snapshot::envelope::{Encrypting, FileKey};
+use drydock_data_folder::keys::{described, shown_file, usual_files};
+use drydock_peers::hex;
 use drydock_proto::control::{BackupEncryption, BackupHeader};
 use drydock_proto::state::{Chunk, Header, chunk};
 use drydock_service_io::host::vault::Vault;
 use prost::Message as _;
 use tonic::Status;
 
-use super::folder::{described, shown_file};
 use crate::core::Core;
 use crate::membership::identity;
-use crate::membership::peers::hex;
 use crate::membership::recovery::RecoveryError;
 
 /// A format that no state will have. Earlier releases take the backup for that of a later release: they keep it, and refuse to restore it.
@@ -85,7 +85,7 @@ pub(crate) fn find(header: &BackupHeader, data: &Path, given: Option<&Path>) -> 
         None if encryption.is_none() => return Ok(None),
         None => {
             let usable = |file: PathBuf| Vault::of(&file).ok().filter(|vault| lacked(vault).is_none());
-            super::usual_files(data).into_iter().find_map(usable).unwrap_or_default()
+            usual_files(data).into_iter().find_map(usable).unwrap_or_default()
         }
     };
     let Some(needed) = lacked(&vault) else {

@@ -2,6 +2,8 @@
 //! of that member's, by ECDH on P-256. That keeps them from whoever listens, but not from whoever can change the traffic.
 
 use drydock_consensus::RaftId;
+use drydock_peers::hex;
+use drydock_peers::link::client;
 use drydock_proto::raft::{FetchKeysRequest, FetchKeysResponse, GetPublicKeyRequest, GetPublicKeyResponse};
 use sha2::{Digest as _, Sha256};
 use tokio::time::timeout;
@@ -9,8 +11,6 @@ use tonic::Status;
 
 use crate::core::Core;
 use crate::limits::PEER_HELLO_MAX;
-use crate::membership::peers::hex;
-use crate::membership::peers::link::client;
 
 const CURVE: &str = "ECC_NIST_P256";
 const CONTEXT: &[u8] = b"drydock keys for secrets";

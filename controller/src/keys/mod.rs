@@ -4,25 +4,19 @@
 //! file only ever gains keys here, and no key is made while any data needs another.
 
 pub(crate) mod backups;
-pub(crate) mod folder;
 pub(crate) mod handover;
-pub(crate) mod rescue;
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use drydock_consensus::Cipher;
+use drydock_data_folder::keys::{FolderKeys, KeyError, Rescue, SECRETS_KEY};
 use drydock_service_io::host::vault::{Vault, VaultError, make_secrets_key};
 use rustix::io::Errno;
 use tokio::sync::Notify;
 
-use self::folder::{FolderKeys, KeyError};
-use self::rescue::Rescue;
 use crate::config::Config;
 use crate::core::Core;
-
-/// The key for secrets in the data folder, unless the configuration names a file.
-pub(crate) const SECRETS_KEY: &str = "secrets.key";
 
 /// Where a controller has its key for secrets.
 pub(crate) fn file_of(config: &Config) -> PathBuf {
@@ -122,10 +116,4 @@ impl Core {
         let is_due = folder.is_sealed() || self.view.now().state.schema() >= drydock_state::command::SCHEMA_SEALED;
         if is_shared && is_due { folder.seal_with_first(&self.vault) } else { Ok(()) }
     }
-}
-
-/// The key files that commands try for a data folder: its own, and that of a cluster of `drydock up`.
-pub(crate) fn usual_files(data: &Path) -> [PathBuf; 2] {
-    let absolute = std::path::absolute(data).unwrap_or_else(|_| data.to_owned());
-    [data.join(SECRETS_KEY), absolute.with_file_name(SECRETS_KEY)]
 }

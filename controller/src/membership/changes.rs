@@ -7,6 +7,7 @@ use drydock_access::dismissals::{DISMISS, RESTORE};
 use drydock_access::{facts, local_projects, outside};
 use drydock_consensus::membership::MemberChange;
 use drydock_consensus::{ConfError, RaftId, TransferError};
+use drydock_peers::members::{MemberInfo, Members, encode_context};
 use drydock_proto::agent::UsagesWanted;
 use drydock_proto::control::control_client::ControlClient;
 use drydock_proto::control::{
@@ -31,7 +32,6 @@ use crate::control::activity;
 use crate::core::Core;
 use crate::leader::Leader;
 use crate::limits::{LEADER_RETRY, LEADER_WAIT_MAX, MEMBERSHIP_MAX};
-use crate::membership::members::{MemberInfo, Members, encode_context};
 
 /// Who changes the membership, for the record of the leader.
 const CALLER: &str = "controller";
@@ -163,7 +163,7 @@ impl Core {
     /// All members, with names and addresses.
     fn controllers(&self) -> Vec<Controller> {
         let members = self.directory.now();
-        let controller = |member: &crate::membership::members::MemberInfo| Controller {
+        let controller = |member: &drydock_peers::members::MemberInfo| Controller {
             id: member.id,
             name: member.name.clone(),
             api_address: member.api_address.clone(),
@@ -300,9 +300,8 @@ pub(crate) async fn look_up(address: &str) -> Result<drydock_proto::control::Sta
 }
 
 async fn connect(address: &str) -> Result<ControlClient<tonic::transport::Channel>, tonic::Status> {
-    let unavailable = |error: tonic::transport::Error| {
-        tonic::Status::unavailable(crate::membership::peers::link::with_causes(&error))
-    };
+    let unavailable =
+        |error: tonic::transport::Error| tonic::Status::unavailable(drydock_peers::link::with_causes(&error));
     let endpoint = Endpoint::from_shared(format!("http://{address}")).map_err(unavailable)?;
     let endpoint = endpoint.connect_timeout(Duration::from_secs(2)).timeout(MEMBERSHIP_MAX);
     Ok(ControlClient::new(drydock_tls::PROCESS.connect(&endpoint).await.map_err(unavailable)?))

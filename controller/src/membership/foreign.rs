@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use drydock_peers::{from_hex, hex, link};
 use drydock_proto::raft::{IdentifyRequest, IdentifyResponse};
 use futures_util::future::join_all;
 use tokio::time::Instant;
@@ -15,7 +16,6 @@ use crate::core::Core;
 use crate::limits::{FOREIGN_ASK_MAX, FOREIGN_LEADERLESS_MIN, FOREIGN_LOOK};
 use crate::membership::changes;
 use crate::membership::identity::{initial_fingerprint, initial_ids};
-use crate::membership::peers::{from_hex, hex, link};
 
 /// What the configuration says about the cluster.
 #[derive(Debug, Clone, Default)]

@@ -4,6 +4,7 @@
 use std::convert::Infallible;
 
 use drydock_consensus::{RaftId, Role};
+use drydock_peers::{Dismissed, hex, link};
 use drydock_proto::raft::IdentifyRequest;
 use drydock_service_io::host::errors::ApiError;
 use drydock_state::command::SCHEMA;
@@ -13,7 +14,6 @@ use tokio::time::{Instant, timeout};
 use crate::config::Config;
 use crate::core::Core;
 use crate::limits::{FOREIGN_ASK_MAX, FOUNDING_ASK_EVERY, FOUNDING_ASK_MAX, FOUNDING_TOLD_MIN};
-use crate::membership::peers::{Dismissed, hex, link};
 
 impl Core {
     /// Prepares a new cluster's first entry, which must find a key for secrets. Does nothing in any other cluster.

@@ -3,16 +3,16 @@
 use std::sync::Arc;
 
 use drydock_consensus::RaftId;
+use drydock_data_folder::keys::FolderKeys;
+use drydock_peers::hex;
 use drydock_proto::control::{AddControllerRequest, AddControllerResponse};
 use tokio::time::Instant;
 use tonic::Code;
 
 use crate::config::Config;
 use crate::core::Core;
-use crate::keys::folder::FolderKeys;
 use crate::limits::{FOREIGN_ASK_MAX, JOIN_RETRY, JOINER_UNREACHED_MIN};
 use crate::membership::changes::{ask_to_join, look_up};
-use crate::membership::peers::hex;
 use crate::membership::recovery;
 use crate::run::error::RunError;
 

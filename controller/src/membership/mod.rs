@@ -1,4 +1,4 @@
-//! The controllers as a group: who belongs to it, who leads, how they talk, and how they join, upgrade and recover.
+//! The controllers as a group: who belongs to it, who leads, what they answer each other, and how they join, upgrade and recover.
 
 pub(crate) mod changes;
 pub(crate) mod clock_watch;
@@ -6,9 +6,8 @@ pub(crate) mod foreign;
 pub(crate) mod founding;
 pub(crate) mod identity;
 pub(crate) mod joining;
-pub(crate) mod members;
 pub(crate) mod migration;
+pub(crate) mod peer_port;
 pub(crate) mod peer_watch;
-pub(crate) mod peers;
 pub mod recovery;
 pub(crate) mod upgrade;

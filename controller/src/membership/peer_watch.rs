@@ -3,6 +3,7 @@
 use std::convert::Infallible;
 
 use drydock_consensus::Role;
+use drydock_data_folder::disk;
 use drydock_leader::keys::Keys;
 use drydock_proto::raft::{IdentifyRequest, IdentifyResponse};
 use drydock_service_io::host::clock::apart;
@@ -15,7 +16,6 @@ use crate::access::key_watch::KeyWatch;
 use crate::core::Core;
 use crate::limits::{ONE_MACHINE_PEERS_LOOK, PEERS_LOOK};
 use crate::membership::clock_watch::{self, ClockWatch};
-use crate::replica::disk;
 
 /// What another controller has told.
 #[derive(Debug)]

@@ -21,6 +21,11 @@ use drydock_consensus::{
     Cipher, EntryRef, Fatal, Halt, Identity, Membership, RaftId, Role, SnapshotError, SnapshotSource, StateMachine,
     StoreError,
 };
+use drydock_data_folder::blobs::{FOLDER, Folder};
+use drydock_data_folder::keys::FolderKeys;
+pub use drydock_data_folder::keys::KeyError;
+use drydock_peers::from_hex;
+use drydock_peers::members::{encode_context, member_name};
 use drydock_proto::control::BackupHeader;
 use drydock_service_io::host::clock::{Clock, Clocks};
 use drydock_service_io::host::vault::{self, Vault, VaultError};
@@ -30,14 +35,9 @@ use drydock_tls::{CREDENTIALS_FILE, Credentials};
 use prost::Message as _;
 
 use crate::blobs;
-use crate::blobs::folder::Folder;
 use crate::config::LogStoreKind;
 use crate::keys::backups;
-use crate::keys::folder::FolderKeys;
-pub use crate::keys::folder::KeyError;
 use crate::membership::identity::{self, NoRandomness};
-use crate::membership::members::{encode_context, member_name};
-use crate::membership::peers::from_hex;
 use crate::replica::machine::{empty_state, import};
 use crate::run::store_of;
 
@@ -223,7 +223,7 @@ impl Backup {
         let found = backups::find(&self.header, folder, key_file)?;
         let backup = self.decrypted(found.as_ref().and_then(|found| found.file_key.as_ref()))?;
         let (header, vault) = (backup.header.clone(), found.map_or_default(|found| found.vault));
-        let mut new_folders = vec![folder.join(blobs::folder::FOLDER), folder.join(SNAPSHOTS), folder.to_owned()];
+        let mut new_folders = vec![folder.join(FOLDER), folder.join(SNAPSHOTS), folder.to_owned()];
         new_folders.retain(|path| !path.exists());
         let restored = backup.unpack(folder, &vault, log_store);
         if restored.is_ok() {

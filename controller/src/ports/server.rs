@@ -34,7 +34,7 @@ use crate::limits::{
     API_RESPONSE_BYTES_MAX, API_WINDOW_BYTES, ONE_MACHINE_KEEPALIVE, PEER_CONCURRENT_STREAMS_MAX,
     PEER_MESSAGE_BYTES_MAX, PEER_SERVED_KEEPALIVE, PEER_WINDOW_BYTES,
 };
-use crate::membership::peers::server::PeerService;
+use crate::membership::peer_port::PeerService;
 use crate::ports::aws::fallback::Fallbacks;
 use crate::ports::aws::gate::Gate;
 use crate::ports::browsers::NoPages;

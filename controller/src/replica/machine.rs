@@ -8,6 +8,8 @@ use drydock_bodies::{Bodies, own_snapshot, whole_snapshot};
 use drydock_consensus::{
     EntryRef, Halt, Membership, RaftId, Role, SnapshotError, SnapshotMeta, SnapshotSource, StateMachine,
 };
+use drydock_data_folder::audit::Audit;
+use drydock_peers::members::Directory;
 use drydock_service_io::host::invocations::Invocations;
 use drydock_service_io::host::leadership::Leaderships;
 use drydock_service_io::host::view::View;
@@ -17,8 +19,6 @@ use drydock_state::{Applied, DocumentKey, Event, Key, Outcome, State};
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
-use crate::access::audit::Audit;
-use crate::membership::members::Directory;
 use crate::metrics::Metrics;
 use crate::replica::events::EventRing;
 use crate::replica::repairs::{Remedy, Repairs};

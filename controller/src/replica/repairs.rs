@@ -7,6 +7,8 @@ use std::time::Duration;
 
 use drydock_bodies::BodyFile;
 use drydock_consensus::{Identity, RaftId};
+use drydock_peers::hex;
+use drydock_peers::members::Directory;
 use drydock_proto::control::ServiceProblem;
 use drydock_service_io::host::incidents::Lasting;
 use drydock_state::damage::DAMAGE;
@@ -17,8 +19,6 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 pub(crate) use super::rescue::Verdict;
-use crate::membership::members::Directory;
-use crate::membership::peers::hex;
 
 /// For this long, an entry waits for a peer that may be about to have its body. The replica then takes a snapshot instead.
 const ENTRY_WAIT_MAX: Duration = Duration::from_secs(3);

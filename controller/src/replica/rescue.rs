@@ -2,15 +2,14 @@
 
 use std::time::Duration;
 
+use drydock_peers::link::endpoint;
+use drydock_peers::members::MemberInfo;
 use drydock_proto::raft::blobs_client::BlobsClient;
 use drydock_proto::raft::{BodyRequest, BodyResponse};
 use drydock_state::row::DocumentRow;
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 use tonic::Code;
-
-use crate::membership::members::MemberInfo;
-use crate::membership::peers::link::endpoint;
 
 /// A peer that takes longer counts as silent.
 const ANSWER_WAIT_MAX: Duration = Duration::from_secs(3);

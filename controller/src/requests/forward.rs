@@ -7,6 +7,7 @@ use bytes::Bytes;
 use drydock_access::{denied, users};
 use drydock_consensus::RaftId;
 use drydock_model::arn::Scope;
+use drydock_peers::link::client;
 use drydock_proto::raft::{ForwardRequest, forward_response};
 use drydock_requests::Request;
 use drydock_service_io::host::answers::Answer;
@@ -18,7 +19,6 @@ use tonic::{Code, Status};
 
 use crate::core::Core;
 use crate::limits::{FORWARD_GRACE, FORWARD_MAX};
-use crate::membership::peers::link::client;
 
 /// Prefix of the methods of the control plane's API.
 const CONTROL: &str = "/drydock.control.v1.Control/";

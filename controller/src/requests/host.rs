@@ -8,6 +8,7 @@ use drydock_kit::authorization::Permission;
 use drydock_kit::blobs::Blob;
 use drydock_model::arn::Scope;
 use drydock_model::error::AwsError;
+use drydock_peers::link::client;
 use drydock_proto::agent::log_query::Query;
 use drydock_proto::agent::{ContainerSample, LogAnswer, LogEvent};
 use drydock_proto::raft::Measurements;
@@ -30,7 +31,6 @@ use futures_util::future::join_all;
 use super::context::Freshness;
 use crate::core::Core;
 use crate::limits::{SHARE_DELIVERY_MAX, SHARE_MAX};
-use crate::membership::peers::link::client;
 use crate::membership::upgrade::refusal;
 
 #[tonic::async_trait]

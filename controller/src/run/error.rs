@@ -3,10 +3,10 @@
 use std::net::SocketAddr;
 
 use drydock_consensus::{Fatal, RaftId, StoreError};
+use drydock_data_folder::keys::KeyError;
 use drydock_service_io::host::settings::ConfigError;
 
 use crate::config::KeysError;
-use crate::keys::folder::KeyError;
 use crate::membership::identity::NoRandomness;
 
 /// Why a controller didn't start, or can't go on. The process must exit with a failure.

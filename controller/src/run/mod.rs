@@ -11,7 +11,11 @@ use drydock_consensus::log_store::Vigil;
 use drydock_consensus::{
     Cipher, Fatal, Handle, Identity, Membership, Node, NodeOptions, OnSync, RaftId, Start, StoreKind, TransferError,
 };
+use drydock_data_folder::audit::Audit;
+use drydock_data_folder::disk::Disk;
 use drydock_model::arn::Scope;
+use drydock_peers::members::{Directory, encode_context};
+use drydock_peers::{Credentials, Dismissed, Links, from_hex, hex};
 use drydock_proto::control::AddControllerRequest;
 use drydock_service_io::Services;
 use drydock_service_io::host::clock::Clock;
@@ -25,7 +29,6 @@ use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
-use crate::access::audit::Audit;
 use crate::access::{Access, own_certificate};
 use crate::blobs::{Blobs, upkeep};
 use crate::config::{Config, LogStoreKind};
@@ -37,16 +40,13 @@ use crate::leader;
 use crate::limits::{DISK_LOOK, JOIN_RETRY, RUNTIME_BLOCKING_THREADS_MAX, RUNTIME_WORKERS, STOP_GRACE};
 use crate::membership::identity::{self, Seeds};
 use crate::membership::joining::{self, NotTaken};
-use crate::membership::members::{Directory, encode_context};
-use crate::membership::peers::server::PeerService;
-use crate::membership::peers::{Credentials, Dismissed, Links, from_hex, hex};
+use crate::membership::peer_port::PeerService;
 use crate::membership::{changes, foreign, founding, recovery};
 use crate::metrics::Metrics;
 use crate::ports::aws::plain_http::HttpsOnly;
 use crate::ports::aws::session::tickets::Tickets;
 use crate::ports::aws::shared::SharedPort;
 use crate::ports::server::{serve_clients, serve_peers};
-use crate::replica::disk::Disk;
 use crate::replica::events::EventRing;
 use crate::replica::machine::{DirtyFeed, Machine, empty_state};
 use crate::replica::repairs::Repairs;

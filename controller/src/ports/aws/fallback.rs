@@ -8,17 +8,19 @@ use axum::extract::Request;
 use axum::http::{HeaderMap, Uri, header};
 use axum::middleware::Next;
 use axum::response::Response;
+use drydock_aws_http::bodies::body_of;
+use drydock_aws_http::destination::{Destination, can_be_handed_on};
+use drydock_aws_http::failure::{Failure, with_id};
+use drydock_aws_http::other_cloud::OtherCloud;
+use drydock_aws_http::passage::{Interrupted, Upload};
+use drydock_aws_http::{address, services};
 use drydock_protocols::{NO_WIRE, Protocol};
 use drydock_service_io::host::settings::ConfigError;
 use drydock_wire::signature::Payload;
 use tokio::time::Instant;
 
-use super::destination::{Destination, can_be_handed_on};
-use super::failure::{Failure, with_id};
-use super::other_cloud::OtherCloud;
-use super::passage::{Interrupted, Upload};
-use super::{Port, address, body_of, request_id, services};
-use crate::config::AwsPort;
+use super::{Port, request_id};
+use crate::config::{AwsPort, check_fallback};
 use crate::metrics::{Face, UNKNOWN};
 
 /// What requests are counted as that were handed on.
@@ -43,11 +45,11 @@ impl Fallbacks {
     /// An address is invalid.
     pub(crate) fn of(port: &AwsPort) -> Result<Self, ConfigError> {
         let files = drydock_tls::open_files::granted(crate::limits::FILES_WANTED) / port.other_clouds().count().max(1);
-        let own =
-            port.service_endpoints.iter().map(|(name, url)| Ok((name.clone(), Some(OtherCloud::at(url, files)?))));
+        let cloud_at = |url: &str| check_fallback(url).map(|address| OtherCloud::at(url, address, files));
+        let own = port.service_endpoints.iter().map(|(name, url)| Ok((name.clone(), Some(cloud_at(url)?))));
         Ok(Self {
             by_service: own.chain(port.keep.iter().map(|name| Ok((name.clone(), None)))).collect::<Result<_, _>>()?,
-            default: port.fallback_endpoint.as_deref().map(|url| OtherCloud::at(url, files)).transpose()?,
+            default: port.fallback_endpoint.as_deref().map(cloud_at).transpose()?,
         })
     }
 
@@ -142,7 +144,7 @@ async fn hand_on(port: &Port, cloud: &OtherCloud, request: Request) -> Result<Re
         upload
     } else {
         let mut share = port.core.held.share();
-        let whole = body_of(body, &port.core, &mut share).await?;
+        let whole = body_of(body, &mut share).await?;
         port.gate.let_by(&port.core, &parts, Payload::Whole(&whole)).await?;
         Upload::of(Body::from(port.core.held.answer(whole)), None)
     };

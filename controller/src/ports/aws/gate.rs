@@ -5,6 +5,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
 use axum::http::request::Parts;
+use drydock_aws_http::client::CallingTask;
+use drydock_aws_http::failure::Failure;
+use drydock_aws_http::header;
 use drydock_kit::authorization::Permission;
 use drydock_model::account_settings;
 use drydock_model::error::AwsError;
@@ -20,9 +23,6 @@ use drydock_wire::scope;
 use drydock_wire::signature::{Payload, Received, Refused, verify};
 use drydock_wire::throttle::{Buckets, Micros, Quota, fargate_wants};
 
-use super::client::CallingTask;
-use super::failure::Failure;
-use super::streams::header;
 use crate::access::task_roles;
 use crate::config::AwsPort;
 use crate::core::Core;

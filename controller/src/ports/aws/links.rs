@@ -4,12 +4,13 @@ use axum::Router;
 use axum::extract::{Request, State};
 use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse as _, Response};
+use drydock_aws_http::bodies::{body_up_to, rendered};
+use drydock_aws_http::failure::{Failure, with_id};
 use drydock_protocols::{NO_WIRE, Protocol};
 use drydock_service_io::host::errors::ApiError;
 use drydock_service_io::{Link, LinkResponse};
 
-use super::failure::{Failure, with_id};
-use super::{Port, body_up_to, rendered, request_id};
+use super::{Port, request_id};
 use crate::core::Core;
 
 pub(super) fn routes(core: &Core) -> Router<Port> {
@@ -28,7 +29,7 @@ async fn follow(port: Port, package: &'static str, body_bytes_max: usize, reques
     let model = drydock_services::ALL.model(package).unwrap_or(&NO_WIRE);
     let (head, body) = request.into_parts();
     let respond = async {
-        let body = body_up_to(body, body_bytes_max, core, &mut core.held.share()).await?;
+        let body = body_up_to(body, body_bytes_max, &mut core.held.share()).await?;
         let work = core.services.of_package(package).follow_link(core, &head.uri, &body);
         let (operation, fields) = match core.metrics.incidents.contain(package, work).await? {
             None => return Ok(().into_response()),
@@ -41,7 +42,7 @@ async fn follow(port: Port, package: &'static str, body_bytes_max: usize, reques
             Some(LinkResponse::Operation { operation, fields }) => (operation, fields),
         };
         let answer = Protocol::Query.answer(model, &operation, fields.to_string().into_bytes(), &id);
-        Ok(rendered(core, answer.map_err(|error| Failure::internal(error.to_string()))?, Protocol::Query))
+        Ok(rendered(&core.held, answer.map_err(|error| Failure::internal(error.to_string()))?, Protocol::Query))
     };
     with_id(respond.await.unwrap_or_else(|failure: Failure| failure.told(Protocol::Query, model, &id)), &id)
 }

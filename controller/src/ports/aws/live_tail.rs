@@ -5,6 +5,7 @@ use std::sync::Arc;
 use axum::body::Body;
 use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse as _, Response};
+use drydock_aws_http::event_stream::{self, Encoded};
 use drydock_model::error::AwsError;
 use drydock_proto::logs::StartLiveTailRequest;
 use drydock_service_io::host::caller::Caller;
@@ -17,7 +18,6 @@ use tokio::time::sleep;
 use tokio_stream::wrappers::ReceiverStream;
 
 use super::Port;
-use super::event_stream::{self, Encoded};
 use crate::access::grant::Grant;
 use crate::core::Core;
 use crate::limits::{LIVE_TAIL_DURATION_MAX, LIVE_TAIL_PAUSE};

@@ -1,78 +1,61 @@
-//! The AWS wire: ECS, and the services beside it ([`services`]), over HTTP, for the AWS CLI, the SDKs and whatever is made of them,
+//! The AWS wire: ECS, and the services beside it, over HTTP, for the AWS CLI, the SDKs and whatever is made of them,
 //! each in the protocol that it speaks (`drydock_protocols`). A face of the same requests as gRPC: it decodes, hands on to the core,
 //! and words answers and errors as AWS does. It decides nothing. One port serves all services and regions: which are meant is said
-//! by each request ([`address`]). Those for other services go to the [`fallback`] endpoint; browsers get the [`dashboard`].
+//! by each request ([`Address`]). Those for other services go to the [`fallback`] endpoint; browsers get the [`dashboard`].
 
-mod address;
-mod client;
-mod connections;
 mod dashboard;
-mod destination;
-mod event_stream;
-mod failure;
 pub(crate) mod fallback;
 pub(crate) mod gate;
 mod health;
-mod held;
-mod http2;
 mod links;
 mod live_tail;
 mod logins;
-mod other_cloud;
 mod otlp;
-mod passage;
 pub(crate) mod plain_http;
-mod queues;
-mod recorded;
-mod refusal;
-pub(crate) mod registry;
-mod s3;
-mod services;
+mod registry_login;
 pub(crate) mod session;
 mod shard_subscriptions;
 pub(crate) mod shared;
-mod stalling;
 mod streams;
 mod suites;
 
 use std::sync::Arc;
 
-use address::Address;
 use axum::body::Body;
 use axum::extract::{FromRef, Request, State};
 use axum::handler::Handler as _;
 use axum::http::request::Parts;
-use axum::http::{HeaderName, HeaderValue, Method, StatusCode, header};
+use axum::http::{HeaderValue, Method, StatusCode, header};
 use axum::middleware::{Next, from_fn_with_state};
-use axum::response::{IntoResponse, Response};
+use axum::response::{IntoResponse as _, Response};
 use axum::routing::get;
-use connections::Bounds;
-use destination::Destination;
+use drydock_aws_http::address::Address;
+use drydock_aws_http::bodies::{body_up_to, decompressed, rendered};
+use drydock_aws_http::connections::Bounds;
+use drydock_aws_http::destination::Destination;
+use drydock_aws_http::failure::{Failure, with_id};
+use drydock_aws_http::{client, connections, queues, recorded, stalling};
 use drydock_model::browsers::Refusal;
-use drydock_model::error::Origin::Aws;
 use drydock_model::traces;
 use drydock_proto::control::ServiceProblem;
 use drydock_protocols::{Answer, Model, Protocol, Sent, Unwritable};
 use drydock_service_io::Client;
 use drydock_service_io::host::caller::Caller;
 use drydock_service_io::host::errors::ApiError;
+use drydock_storage_api::s3;
 use drydock_tls::local_users::{self, Stranger};
 use drydock_wire::scope;
 use drydock_wire::signature::Payload;
-use failure::{Failure, with_id, with_protocol};
-use fallback::Fallbacks;
-use futures_util::StreamExt as _;
-use gate::Gate;
-pub(crate) use held::PortCounters;
-use held::Share;
+use futures_util::FutureExt as _;
 use tokio::net::TcpListener;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
+use self::fallback::Fallbacks;
+use self::gate::Gate;
 use crate::access::grant::Grant;
 use crate::core::Core;
-use crate::limits::{API_MESSAGE_BYTES_MAX, AWS_BODY_MAX, AWS_BODY_READ_MAX};
-use crate::metrics::{self, Face};
+use crate::metrics::{self, Face, UNKNOWN};
 use crate::ports::browsers;
 
 /// Where Amazon's own agent asks for its session, at the endpoint that DiscoverPollEndpoint names.
@@ -118,13 +101,19 @@ pub(crate) async fn serve(
         streams,
         stop: stop.clone(),
     };
-    let opening = connections::Opening {
-        https,
-        shared: core.shared_port.as_ref().map(|_| port.clone()),
-        local: local_users::is_for_this_machine(&listener).then(|| port.clone()),
-    };
     // axum clones a handler's state for each request, which is cheaper behind one pointer.
     let state = Arc::new(port.clone());
+    let (sharing, local) = (Arc::clone(&state), Arc::clone(&state));
+    let divert = move |stream, client, router| {
+        let port = Arc::clone(&sharing);
+        async move { shared::protocols::divert(&port, stream, &client, &router).await }.boxed()
+    };
+    let is_open = move || !local.gate.wants_signatures(&local.core);
+    let opening = connections::Opening {
+        https,
+        divert: core.shared_port.is_some().then(|| Arc::new(divert) as _),
+        is_open: local_users::is_for_this_machine(&listener).then(|| Arc::new(is_open) as _),
+    };
     let router = suites::routes()
         .route("/metrics", get(figures))
         .route(session::PATH, get(session::open))
@@ -158,7 +147,7 @@ async fn before_routes(State(port): State<Arc<Port>>, request: Request, next: Ne
     let checked = browsers::check(&port.core.public_names, request.uri(), request.headers());
     if let Some(refusal) = checked.err().or(is_relayed.then_some(Refusal::Page)) {
         let (mut head, body) = request.into_parts();
-        if let Err(refusal) = Box::pin(s3::admit_page(&port, &head, refusal)).await {
+        if let Err(refusal) = Box::pin(s3::admit_page(&*port, &head, refusal)).await {
             let relayed = || drydock_access::denied(Stranger::Relayed.to_string()).into();
             return refuse_page(&port.core, if is_relayed { relayed() } else { refusal.into() });
         }
@@ -226,8 +215,8 @@ async fn any(State(port): State<Arc<Port>>, request: Request) -> Response {
         return Box::pin(fallback::answer(&port, "", request)).await;
     }
     let (head, body) = request.into_parts();
-    if is_unsaid && Box::pin(s3::names_bucket(&port, &head)).await {
-        return Box::pin(s3::answer(&port, Request::from_parts(head, body))).await;
+    if is_unsaid && Box::pin(s3::names_bucket(&*port, &head)).await {
+        return Box::pin(s3::answer(&*port, Request::from_parts(head, body))).await;
     }
     let (id, begun) = (request_id(&port.core), Instant::now());
     let mut address = Address::of(&head.method, &head.uri, &head.headers);
@@ -240,7 +229,7 @@ async fn any(State(port): State<Arc<Port>>, request: Request) -> Response {
         (method, path) => Err(Failure::no_such_path(method.as_str(), path)),
     };
     let exception = answered.as_ref().err().map(Failure::exception);
-    port.core.metrics.requests.answered(Face::Aws, address.counted(), exception, begun.elapsed());
+    port.core.metrics.requests.answered(Face::Aws, address.counted().unwrap_or(UNKNOWN), exception, begun.elapsed());
     let mut response = answered.unwrap_or_else(|failure| address.refusal(failure, &id));
     if address.is_recorded(&port.core.view.now().state) {
         response.headers_mut().insert(recorded::HEADER, HeaderValue::from_static("true"));
@@ -260,7 +249,7 @@ async fn answer(port: &Port, address: &mut Address, head: &Parts, body: Body, id
     let protocol = address.protocol;
     // Held until the answer is rendered, which counts from then on.
     let mut share = core.held.share();
-    let bytes = body_up_to(body, address.body_bytes_max(), core, &mut share).await?;
+    let bytes = body_up_to(body, address.body_bytes_max(), &mut share).await?;
     let plain = decompressed(head, &bytes, &mut share)?;
     let parameters = address.parameters(&head.uri, plain.as_deref().unwrap_or(&bytes));
     let (service, operation) = address.open(&parameters)?;
@@ -293,15 +282,15 @@ async fn answer(port: &Port, address: &mut Address, head: &Parts, body: Body, id
     gate::use_settings_of_role(&mut caller, &request);
     let document = call(port, request, head, &caller, id).await;
     let document = document.map_err(|failure| service.words(failure))?;
-    let completed = registry::completed(port, service.signing, (&operation.name, document), head, &caller);
+    let completed = registry_login::completed(port, service.signing, (&operation.name, document), head, &caller);
     let document = Box::pin(completed).await?;
-    let host = streams::header(&head.headers, "host");
+    let host = drydock_aws_http::header(&head.headers, "host");
     let translated = shared::responses::translate(core, (service.signing, &operation.name), host, document).await;
     let document = translated.map_err(|error| Failure::internal(error.to_string()))?;
     let answer = encoded(core, protocol, service.model(), &operation.name, document, id);
     let answer = answer.map_err(|error| service.words(Failure::internal(error.to_string())))?;
     let checksum = (service.signing == "dynamodb").then(|| crc32fast::hash(&answer.body));
-    let mut response = rendered(core, answer, protocol);
+    let mut response = rendered(&core.held, answer, protocol);
     if let Some(checksum) = checksum {
         response.headers_mut().insert("x-amz-crc32", HeaderValue::from(checksum));
     }
@@ -336,64 +325,6 @@ fn encoded(
     })
 }
 
-/// The body of a request that is compressed, as SDKs compress a large PutMetricData.
-fn decompressed(head: &Parts, body: &[u8], share: &mut Share) -> Result<Option<Vec<u8>>, Failure> {
-    use std::io::Read as _;
-    if streams::header(&head.headers, "content-encoding") != Some("gzip") {
-        return Ok(None);
-    }
-    let mut plain = Vec::new();
-    let read = flate2::read::GzDecoder::new(body).take(API_MESSAGE_BYTES_MAX as u64 + 1).read_to_end(&mut plain);
-    share.add(read.map_err(|_| drydock_kit::refused(Aws, "SerializationException", "The body isn't valid gzip."))?);
-    if plain.len() > API_MESSAGE_BYTES_MAX { Err(Failure::too_large(API_MESSAGE_BYTES_MAX)) } else { Ok(Some(plain)) }
-}
-
-fn rendered(core: &Core, answer: Answer, protocol: Protocol) -> Response {
-    let mut response = with_protocol(core.held.answer(answer.body).into_response(), protocol);
-    *response.status_mut() = StatusCode::from_u16(answer.status).unwrap_or_default();
-    for (name, value) in answer.headers {
-        // What no header can hold is left out, as a member without a value.
-        if let (Ok(name), Ok(value)) = (HeaderName::try_from(name), HeaderValue::from_bytes(value.as_bytes())) {
-            response.headers_mut().append(name, value);
-        }
-    }
-    response
-}
-
-/// The whole body of a request with the usual limit.
-async fn body_of(body: Body, core: &Core, share: &mut Share) -> Result<Vec<u8>, Failure> {
-    body_up_to(body, API_MESSAGE_BYTES_MAX, core, share).await
-}
-
-/// The whole body. Of one that is too large, or comes when too much is held already, the rest is read and forgotten, within
-/// bounds: a client that can't get rid of it would never see why it is refused.
-async fn body_up_to(body: Body, max: usize, core: &Core, share: &mut Share) -> Result<Vec<u8>, Failure> {
-    let read = async {
-        let (mut whole, mut length, mut parts) = (Vec::new(), 0, body.into_data_stream());
-        let mut room = core.held.has_room();
-        while let Some(part) = parts.next().await {
-            let part = part.map_err(|_| Failure::cut_off("The body ended before its Content-Length."))?;
-            length += part.len();
-            room = room && core.held.has_room();
-            match length {
-                _ if room && length <= max => {
-                    share.add(part.len());
-                    whole.extend_from_slice(&part);
-                }
-                _ if length <= max + AWS_BODY_READ_MAX => whole = Vec::new(),
-                _ => break,
-            }
-        }
-        match length > max {
-            true => Err(Failure::too_large(max)),
-            false if !room => Err(ApiError::Overloaded("too many bytes are held".to_owned()).into()),
-            false => Ok(whole),
-        }
-    };
-    let late = |_| Err(Failure::cut_off("The body didn't come in time."));
-    tokio::time::timeout(AWS_BODY_MAX, read).await.unwrap_or_else(late)
-}
-
 /// The JSON document of the answer.
 async fn call(
     port: &Port,
@@ -411,9 +342,9 @@ async fn call(
             core.standstill.check_client(&core.clock, head.extensions.get().copied())?;
             let client = Client {
                 caller,
-                address: streams::header(&head.headers, "host"),
+                address: drydock_aws_http::header(&head.headers, "host"),
                 request_id: Some(id),
-                trace_header: streams::header(&head.headers, "x-amzn-trace-id")
+                trace_header: drydock_aws_http::header(&head.headers, "x-amzn-trace-id")
                     .filter(|header| traces::is_header(header)),
                 // Most writes never wait for it, and then only the outer future is allocated.
                 hangup: Box::pin(async { Box::pin(end_of_poll(port, head, caller)).await }),

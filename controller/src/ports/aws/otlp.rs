@@ -3,14 +3,15 @@
 use axum::extract::{Request, State};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
+use drydock_aws_http::bodies::{body_of, decompressed};
+use drydock_aws_http::failure::Failure;
 use drydock_kit::authorization::Permission;
 use drydock_protocols::Protocol;
 use drydock_service_io::host::caller::Rights;
 use drydock_service_io::traces::intake::{self, Encoding};
 use drydock_wire::signature::Payload;
 
-use super::failure::Failure;
-use super::{Port, body_of, decompressed, streams};
+use super::Port;
 
 pub(super) const PATH: &str = "/v1/traces";
 const SERVICE: &str = "xray";
@@ -24,7 +25,7 @@ pub(super) async fn export(State(port): State<Port>, request: Request) -> Respon
 async fn accept(port: &Port, request: Request) -> Result<Response, Failure> {
     let core = &port.core;
     let (head, body) = request.into_parts();
-    let media_type = streams::header(&head.headers, "content-type").and_then(|text| text.split(';').next());
+    let media_type = drydock_aws_http::header(&head.headers, "content-type").and_then(|text| text.split(';').next());
     let (encoding, success) = match media_type.map(str::trim) {
         Some(PROTOBUF) => (Encoding::Protobuf, ([(header::CONTENT_TYPE, PROTOBUF)], "")),
         Some(JSON) => (Encoding::Json, ([(header::CONTENT_TYPE, JSON)], "{}")),
@@ -34,7 +35,7 @@ async fn accept(port: &Port, request: Request) -> Result<Response, Failure> {
         }
     };
     let mut share = core.held.share();
-    let bytes = body_of(body, core, &mut share).await?;
+    let bytes = body_of(body, &mut share).await?;
     let mut caller = port.gate.caller(core, &head, Payload::Whole(&bytes), SERVICE).await?;
     // `dev` points exporters here by itself. Without a signature, a task's export is no call that it would make to AWS.
     let is_local_export = matches!(caller.rights, Rights::Task(_))

@@ -7,12 +7,12 @@ use axum::extract::Request;
 use axum::http::request::Parts;
 use axum::http::{Method, StatusCode};
 use axum::response::Response;
+use drydock_aws_http::address::Address;
+use drydock_aws_http::connections::is_private;
+use drydock_aws_http::failure::{Failure, with_id};
 use drydock_wire::scope;
 
-use super::address::Address;
-use super::connections::is_private;
 use super::dashboard::DashboardRequest;
-use super::failure::{Failure, with_id};
 use super::{OWN_PATHS, request_id};
 use crate::config::AwsPort;
 use crate::core::Core;

@@ -6,10 +6,10 @@ use std::time::Duration;
 use axum::body::Body;
 use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse as _, Response};
-use drydock_kit::Origin;
+use drydock_aws_http::event_stream::{self, Encoded};
 use drydock_kit::proto::recorded::ReadResourceRequest;
 use drydock_kit::table::read_by_name;
-use drydock_kit::{AwsError, Query, Scope, refused};
+use drydock_kit::{AwsError, Origin, Query, Scope, refused};
 use drydock_protocols::{Model, Protocol};
 use drydock_requests::Request;
 use drydock_service_io::host::caller::Caller;
@@ -21,7 +21,6 @@ use tokio::time::{Instant, sleep, timeout_at};
 use tokio_stream::wrappers::ReceiverStream;
 
 use super::Port;
-use super::event_stream::{self, Encoded};
 use crate::access::grant::Grant;
 use crate::core::Core;
 

@@ -8,12 +8,14 @@ use axum::http::StatusCode;
 use axum::http::request::Parts;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
+use drydock_aws_http::bodies::body_of;
+use drydock_aws_http::failure::{Failure, with_id};
+use drydock_aws_http::services;
 use drydock_kit::authorization::Permission;
 use drydock_wire::signature::Payload;
 use serde_json::json;
 
-use super::failure::{Failure, with_id};
-use super::{Port, body_of, request_id, services};
+use super::{Port, request_id};
 
 /// The routes.
 pub(super) fn routes() -> Router<Port> {
@@ -59,7 +61,7 @@ async fn reset(State(port): State<Port>, head: Parts, body: Body) -> Response {
 async fn reset_all(port: &Port, head: &Parts, body: Body) -> Result<(), Failure> {
     port.gate.allows_reset()?;
     let mut share = port.core.held.share();
-    let bytes = body_of(body, &port.core, &mut share).await?;
+    let bytes = body_of(body, &mut share).await?;
     let mut caller = port.gate.caller(&port.core, head, Payload::Whole(&bytes), services::ecs().signing).await?;
     port.core.authorize(&mut caller, &Permission::on("drydock:Reset", "*"))?;
     port.core.record(&caller, None);

@@ -4,9 +4,11 @@ use std::sync::Arc;
 
 use drydock_access::tokens::ID_CHARS;
 use drydock_access::{Admit, Change, NewToken, Trust, denied, members, tokens, users};
+use drydock_data_folder::audit;
 use drydock_kit::authorization::Permission;
 use drydock_model::error::AwsError;
 use drydock_model::error::Origin::Gap;
+use drydock_peers::link::connect_to_api;
 use drydock_proto::control::access_client::AccessClient;
 use drydock_proto::control::access_server::Access;
 use drydock_proto::control::{
@@ -23,11 +25,9 @@ use sha2::{Digest as _, Sha256};
 use tonic::{Request, Response, Status};
 
 use super::edges;
-use crate::access::audit::files;
 use crate::access::{guard, internal};
 use crate::core::Core;
 use crate::limits::{API_RESPONSE_BYTES_MAX, AUDIT_EVENTS_MAX, AUDIT_LOOKUP_MAX};
-use crate::membership::peers::link::connect_to_api;
 use crate::membership::upgrade;
 use crate::requests::context::Freshness;
 
@@ -280,7 +280,7 @@ impl Access for AccessApi {
         let (core, own) = (Arc::clone(&self.core), wanted.clone());
         let searching = tokio::task::spawn_blocking(move || {
             core.audit.flush();
-            files::search(&core.access.folder, &own, core.clock.now_ms())
+            audit::search(&core.access.folder, &own, core.clock.now_ms())
         });
         let others: Vec<_> = members.by_id.values().filter(|member| !wanted.own && member.id != self.core.me).collect();
         let told = join_all(
@@ -294,7 +294,7 @@ impl Access for AccessApi {
                 _ => unreachable.push(member.name.clone()),
             }
         }
-        Ok(Response::new(LookupEventsResponse { events: files::merge(events, wanted.limit), unreachable }))
+        Ok(Response::new(LookupEventsResponse { events: audit::merge(events, wanted.limit), unreachable }))
     }
 }
 

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use drydock_consensus::snapshot::Walk;
 use drydock_consensus::snapshot::archive::Packing;
 use drydock_consensus::snapshot::envelope::{FileKey, TooLong};
+use drydock_peers::hex;
 use drydock_proto::control::{BackupEncryption, BackupHeader, BackupPart};
 use drydock_service_io::host::vault;
 use drydock_service_io::host::view::Version;
@@ -23,7 +24,6 @@ use crate::control::status::VERSION;
 use crate::core::Core;
 use crate::keys::backups;
 use crate::limits::{BACKUP_PARTS_AHEAD_MAX, BACKUP_STALL_MAX};
-use crate::membership::peers::hex;
 
 /// Parts as a client gets them.
 pub(crate) type Parts = BoxStream<'static, Result<BackupPart, Status>>;

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use drydock_access::agents;
 use drydock_consensus::Role;
+use drydock_data_folder::blobs::Incoming;
 use drydock_kit::managed::archive::{self, Archive, Part};
 use drydock_model::arn::Scope;
 use drydock_model::managed::DUMP_PART_BYTES;
@@ -15,7 +16,6 @@ use drydock_state::row::TaskRow;
 use drydock_state::{Command, Outcome};
 use tonic::{Status, Streaming};
 
-use crate::blobs::folder::Incoming;
 use crate::core::Core;
 
 /// The wait for an agent's next bytes. After that, the part is discarded and the agent sends it again.

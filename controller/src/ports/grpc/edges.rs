@@ -6,6 +6,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use drydock_elb::routing;
+use drydock_peers::hex;
+use drydock_peers::link::connect_to_api;
 use drydock_proto::control::control_client::ControlClient;
 use drydock_proto::control::{DescribeEdgesRequest, Edge};
 use drydock_proto::edge::edge_control_server::EdgeControl;
@@ -32,8 +34,6 @@ use crate::control::edges::EdgeSession;
 use crate::core::Core;
 use crate::limits::{EDGE_HELLO_MAX, EDGE_LEADERLESS_MAX, EDGE_TABLE_PAUSE, LEADER_WAIT_MAX, STATUS_PEER_MAX};
 use crate::membership::migration;
-use crate::membership::peers::hex;
-use crate::membership::peers::link::connect_to_api;
 
 /// The service.
 pub(crate) struct EdgeApi {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use drydock_kit::authorization::Permission;
 use drydock_model::arn::Scope;
+use drydock_peers::link::connect_to_api;
 use drydock_proto::agent::StartExec;
 use drydock_proto::agent::controller_message::Message;
 use drydock_proto::control::control_client::ControlClient;
@@ -26,7 +27,6 @@ use crate::control::session_log;
 use crate::core::Core;
 use crate::limits::{EXEC_INPUTS_MAX, EXEC_START_MAX, LEADER_WAIT_MAX};
 use crate::membership::identity;
-use crate::membership::peers::link::connect_to_api;
 
 /// Marks a command that a follower has already authorized and recorded.
 const RELAYED_KEY: &str = "drydock-relayed";

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use drydock_model::arn::Scope;
+use drydock_peers::link::connect_to_api;
 use drydock_proto::agent::controller_message::Message;
 use drydock_proto::agent::{StartLogRead, StopLogRead};
 use drydock_proto::control::control_client::ControlClient;
@@ -21,7 +22,6 @@ use crate::leader::Leader;
 use crate::leader::logs::LogRead;
 use crate::limits::{LEADER_WAIT_MAX, LOG_START_MAX};
 use crate::membership::identity;
-use crate::membership::peers::link::connect_to_api;
 
 /// Lines as a client gets them.
 pub(crate) type Lines = BoxStream<'static, Result<LogLine, Status>>;

@@ -5,14 +5,15 @@ use axum::extract::State;
 use axum::http::request::Parts;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
+use drydock_aws_http::bodies::body_of;
+use drydock_aws_http::connections::{is_encrypted, is_private};
+use drydock_aws_http::parameter;
 use drydock_dashboard::{Address, Page, Refusal, Screen};
 use drydock_kit::authorization::Permission;
 use drydock_service_io::host::caller::Caller;
 use drydock_service_io::host::errors::ApiError;
 
-use super::super::connections::{is_encrypted, is_private};
-use super::super::streams::{self, parameter};
-use super::super::{Port, body_of, logins};
+use super::super::{Port, logins};
 use super::{shown, undecided, with_headers};
 use crate::limits::{ACCESS_CHECK_EVERY, DASHBOARD_LOGIN_MS};
 
@@ -25,7 +26,7 @@ pub(super) async fn visitor(port: &Port, head: &Parts) -> Result<Option<Caller>,
 }
 
 fn identify(port: &Port, head: &Parts) -> Option<Caller> {
-    let mut cookies = streams::header(&head.headers, "cookie").unwrap_or_default().split(';');
+    let mut cookies = drydock_aws_http::header(&head.headers, "cookie").unwrap_or_default().split(';');
     let caller = match port.gate.wants_signatures(&port.core) {
         true => cookies.find_map(|cookie| logins::holder(port, PURPOSE, cookie.trim().strip_prefix(COOKIE)?))?,
         false => Caller::root(port.core.scope.clone()),
@@ -50,14 +51,15 @@ pub(super) fn invitation(port: &Port, head: &Parts, address: &Address) -> Respon
     if is_private(head) {
         return shown(port, &Page::login(address, false), false);
     }
-    let location = format!("https://{}{}", streams::header(&head.headers, "host").unwrap_or_default(), address.href());
+    let location =
+        format!("https://{}{}", drydock_aws_http::header(&head.headers, "host").unwrap_or_default(), address.href());
     (StatusCode::SEE_OTHER, [(header::LOCATION, location)]).into_response()
 }
 
 /// Takes the form.
 pub(in super::super) async fn log_in(State(port): State<Port>, head: Parts, body: Body) -> Response {
     let core = &port.core;
-    let form = body_of(body, core, &mut core.held.share()).await.unwrap_or_default();
+    let form = body_of(body, &mut core.held.share()).await.unwrap_or_default();
     let form = String::from_utf8_lossy(&form).replace('+', " ");
     let [id, secret, next] =
         ["id", "secret", "next"].map(|name| parameter(&form, name).unwrap_or_default().trim().to_owned());

@@ -13,6 +13,9 @@ use axum::body::Body;
 use axum::extract::Request;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
+use drydock_aws_http::bodies::body_of;
+use drydock_aws_http::client::CallingTask;
+use drydock_aws_http::destination::Destination;
 use drydock_dashboard::action::{self, Write};
 use drydock_dashboard::screens::mail;
 use drydock_dashboard::{ASSETS, Address, CONTENT_SECURITY_POLICY, Page, Refusal, Screen, held_mail};
@@ -24,9 +27,7 @@ pub(super) use live::Streams;
 pub(super) use login::log_in;
 use viewer::Viewer;
 
-use super::client::CallingTask;
-use super::destination::Destination;
-use super::{Port, body_of};
+use super::Port;
 
 const HTML: &str = "text/html; charset=utf-8";
 const EVENT_STREAM: &str = "text/event-stream";
@@ -166,7 +167,7 @@ fn shown(port: &Port, page: &Page, is_live: bool) -> Response {
 async fn press(port: &Port, address: &Address, caller: Caller, request: Request) -> Result<Response, Refusal> {
     let (core, (head, body)) = (&port.core, request.into_parts());
     let mut share = core.held.share();
-    let form = body_of(body, core, &mut share).await;
+    let form = body_of(body, &mut share).await;
     let form = form.map_err(|_| Refusal { status: 400, why: "The form is too large, or was cut off.".to_owned() })?;
     // The guard has compared it with the host. A browser that hides it could have been sent here by anybody.
     if !head.headers.contains_key(header::ORIGIN) {

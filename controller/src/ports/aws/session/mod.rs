@@ -426,7 +426,7 @@ pub(super) fn follow_client(core: &Core, response: &mut drydock_requests::Respon
     };
     let is_encrypted = super::connections::is_encrypted(head);
     if let Some(url) = url
-        && let Some(host) = super::streams::header(&head.headers, "host")
+        && let Some(host) = drydock_aws_http::header(&head.headers, "host")
         && (is_encrypted || super::shared::SharedPort::of_container(core).is_some())
     {
         let scheme = if is_encrypted { "wss" } else { "ws" };

@@ -13,7 +13,6 @@ use hyper::client::conn::{http1, http2};
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use tokio::io::{AsyncRead, AsyncWrite};
 
-use super::super::streams;
 use super::SharedPort;
 use crate::core::Core;
 
@@ -32,7 +31,7 @@ impl Route {
     /// `None` if the request is for Drydock. An application's host never is, so that its pages can't call Drydock as their own origin.
     pub(in super::super) fn of(request: &Request) -> Option<Self> {
         let absolute = request.uri().authority().map(|authority| authority.as_str());
-        let authority = absolute.or_else(|| streams::header(request.headers(), "host"))?.to_owned();
+        let authority = absolute.or_else(|| drydock_aws_http::header(request.headers(), "host"))?.to_owned();
         let target = request.uri().path_and_query().map_or("/", |target| target.as_str());
         let (host, port) = split_authority(&authority);
         if is_application_host(&host) {
@@ -52,7 +51,7 @@ impl Route {
 /// Browsers send `Sec-Fetch-Site` only to secure origins, so their user agent counts too.
 fn is_from_browser(headers: &HeaderMap) -> bool {
     ["origin", "sec-fetch-site", "upgrade-insecure-requests"].iter().any(|name| headers.contains_key(*name))
-        || streams::header(headers, "user-agent").is_some_and(|agent| agent.starts_with("Mozilla/"))
+        || drydock_aws_http::header(headers, "user-agent").is_some_and(|agent| agent.starts_with("Mozilla/"))
 }
 
 pub(in super::super) async fn respond(
@@ -105,11 +104,12 @@ pub(in super::super) async fn respond(
         Ok(response) => response,
         Err(error) => return (StatusCode::BAD_GATEWAY, format!("{host} can't be reached: {error}\n")).into_response(),
     };
-    let translated = streams::header(response.headers(), "location").and_then(|url| match route.own_target(url) {
-        // Without the prefix, the redirect would lead to Drydock itself.
-        Some(target) => route.is_by_path.then(|| entry.url(&Reader::Remote(route.authority.clone())) + target),
-        None => directory.translate(url, &shared.reader(&route.authority)),
-    });
+    let translated =
+        drydock_aws_http::header(response.headers(), "location").and_then(|url| match route.own_target(url) {
+            // Without the prefix, the redirect would lead to Drydock itself.
+            Some(target) => route.is_by_path.then(|| entry.url(&Reader::Remote(route.authority.clone())) + target),
+            None => directory.translate(url, &shared.reader(&route.authority)),
+        });
     if let Some(url) = translated.and_then(|url| HeaderValue::from_bytes(url.as_bytes()).ok()) {
         response.headers_mut().insert(header::LOCATION, url);
     }

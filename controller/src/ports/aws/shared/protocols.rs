@@ -7,6 +7,8 @@ use axum::Router;
 use axum::body::Body;
 use axum::extract::Request;
 use axum::response::Response;
+use drydock_aws_http::client::Client;
+use drydock_aws_http::http2 as for_kinesis;
 use drydock_model::published::{is_application_host, split_authority};
 use hyper::body::Incoming;
 use hyper::server::conn::http2;
@@ -15,8 +17,7 @@ use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use rustls::server::Acceptor;
 use tokio::net::TcpStream;
 
-use super::super::client::Client;
-use super::super::{Port, http2 as for_kinesis};
+use super::super::Port;
 use super::applications::{self, Route};
 use crate::limits::{API_KEEPALIVE_INTERVAL, API_KEEPALIVE_TIMEOUT, AWS_HEAD_MAX};
 
