@@ -4,7 +4,6 @@
 pub mod build;
 pub mod compose;
 mod ecs;
-pub mod hcl;
 pub mod init;
 mod names;
 pub mod plan;

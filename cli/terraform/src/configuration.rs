@@ -9,9 +9,10 @@ use drydock_stand_ins::{Lookup, Need, Shape};
 use serde_json::Value;
 
 use crate::demand::{Demand, Primitive};
-use crate::evaluation::{Scope, Values, evaluate};
+use crate::evaluation::Evaluator as _;
 use crate::facts::{Fact, Inputs, Known, Marks};
 use crate::graph::{Graph, Instance, Vertex};
+use crate::scope::{Scope, Values, evaluate};
 use crate::syntax::Node;
 use crate::uses::Uses;
 

@@ -8,6 +8,7 @@ use serde_json::Value;
 use crate::configuration::{Configuration, WORKSPACE};
 use crate::demand::Demand;
 use crate::edits::{Change, Edit, quoted};
+use crate::evaluation::Evaluator as _;
 use crate::facts::Role;
 use crate::graph::{Instance, Vertex};
 use crate::module::{Module, Remark};

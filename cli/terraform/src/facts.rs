@@ -5,6 +5,8 @@ use std::rc::Rc;
 
 use serde_json::Value;
 
+/// Stands for an unknown value, and for each unknown part of a string.
+pub const UNKNOWN: &str = "*";
 /// A value with more alternatives counts as unknown.
 const ALTERNATIVES_MAX: usize = 64;
 
@@ -138,7 +140,7 @@ impl From<Known> for Fact {
 impl From<&Value> for Fact {
     fn from(value: &Value) -> Self {
         match value {
-            Value::Array(items) => Known::List(items.iter().map(Self::from).collect()).into(),
+            Value::Array(items) => Self::list(items.iter().map(Self::from)),
             Value::Object(fields) => Self::object(fields.iter().map(|(name, value)| (name.clone(), value.into()))),
             _ => Self::scalar(value.clone()),
         }
@@ -152,6 +154,10 @@ impl Fact {
 
     pub(crate) fn scalar(value: impl Into<Value>) -> Self {
         Known::Scalar(value.into()).into()
+    }
+
+    pub(crate) fn list(items: impl IntoIterator<Item = Self>) -> Self {
+        Known::List(items.into_iter().collect()).into()
     }
 
     pub(crate) fn object(fields: impl IntoIterator<Item = (String, Self)>) -> Self {
@@ -227,7 +233,26 @@ impl Fact {
             Known::Scalar(Value::String(text)) => text.clone(),
             Known::Scalar(value) if !value.is_null() => value.to_string(),
             Known::Pattern(pattern) => pattern.to_string(),
-            _ => "*".to_owned(),
+            _ => UNKNOWN.to_owned(),
+        }
+    }
+
+    /// The value with `*` for whatever is unknown.
+    pub(crate) fn guess(&self) -> Value {
+        match &self.known {
+            Known::Scalar(value) => value.clone(),
+            Known::List(items) => items.iter().map(Self::guess).collect(),
+            Known::Object(fields) => fields.iter().map(|(name, field)| (name.clone(), field.guess())).collect(),
+            _ => self.pattern().into(),
+        }
+    }
+
+    /// The likely keys and items. A list counts as a set, and an unknown collection has one unknown entry.
+    pub(crate) fn entries(&self) -> Vec<(String, Self)> {
+        match &self.known {
+            Known::Object(fields) => BTreeMap::clone(fields).into_iter().collect(),
+            Known::List(items) => items.iter().map(|item| (item.pattern(), item.clone())).collect(),
+            _ => vec![(UNKNOWN.to_owned(), Self::default())],
         }
     }
 
@@ -288,6 +313,7 @@ impl Fact {
         let item = match (&self.known, key.text(), key.number()) {
             (_, Some(name), _) => self.field(name),
             (Known::List(items), _, Some(index)) if index < items.len() => items[index].clone().with(&self.own),
+            (Known::Object(fields), _, Some(_)) if fields.contains_key(&key.pattern()) => self.field(&key.pattern()),
             _ => self.item(),
         };
         item.with(&key.all.deciding())

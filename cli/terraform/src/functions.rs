@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use crate::demand::{Collection, Demand, Primitive};
+use crate::evaluation::Evaluator as _;
 use crate::syntax::{EXPANSION, Expr, Form};
 use crate::uses::{Mood, Reading, Walk};
 

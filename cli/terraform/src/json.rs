@@ -161,7 +161,7 @@ pub(crate) fn as_hcl(value: &Value) -> String {
 fn template_as_hcl(text: &str) -> Option<String> {
     use hcl_edit::Span as _;
     let mut result = String::from('"');
-    for element in &drydock_project::hcl::parse_template(text).ok()? {
+    for element in &crate::hcl::parse_template(text).ok()? {
         match element.as_literal() {
             Some(literal) => result.push_str(quoted(literal).strip_prefix('"')?.strip_suffix('"')?),
             None => result.push_str(text.get(element.span()?)?),

@@ -2,7 +2,10 @@
 //!
 //! A [`Module`] is one folder after the rules of isolation. A [`Configuration`] joins the modules of a root. It first works out what
 //! is known about each value, and then follows each use back to the values that must be invented.
+//!
+//! [`guess`] lends the same evaluator to those who only look for stacks, and have no configuration yet.
 
+mod builtins;
 mod configuration;
 mod copy;
 mod demand;
@@ -11,12 +14,15 @@ mod evaluation;
 mod facts;
 mod functions;
 mod graph;
+pub mod guess;
+pub mod hcl;
 mod json;
 mod module;
 mod providers;
 mod remote_state;
 mod repairs;
 mod rules;
+mod scope;
 mod sensitive;
 mod syntax;
 #[cfg(test)]
@@ -35,5 +41,5 @@ pub use providers::{LockedProvider, is_allowed_provider, locked_providers, usabl
 pub use repairs::{Diagnosis, Fault, Mend, Repair};
 pub use rules::OUTDATED_PROVIDER;
 pub use sensitive::Sensitive;
-pub use syntax::SyntaxError;
+pub use syntax::{Expr, Node, SyntaxError};
 pub use variables::read_variables;

@@ -5,9 +5,10 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use crate::configuration::Configuration;
-use crate::evaluation::Scope;
+use crate::evaluation::Evaluator as _;
 use crate::facts::{Fact, Known};
 use crate::graph::Vertex;
+use crate::scope::Scope;
 use crate::syntax::{Expr, Form, Node};
 use crate::variables::literal;
 
@@ -78,7 +79,7 @@ impl Configuration {
     }
 }
 
-/// The way from a sensitive value back to its origins. If only Terraform can compute `trimspace(file("token"))`, the file's text is the
+/// The way from a sensitive value back to its origins. If only Terraform can compute `chomp(file("token"))`, the file's text is the
 /// secret.
 struct Trail<'a> {
     configuration: &'a Configuration,

@@ -8,6 +8,8 @@ use hcl_edit::structure::{Body, Structure};
 use hcl_edit::template::{Directive, Element, Template};
 use serde_json::Value;
 
+use crate::json;
+
 /// Offsets in a module, whose files are counted one after the other.
 pub(crate) type Span = Range<usize>;
 
@@ -28,29 +30,49 @@ pub struct SyntaxError {
     pub message: String,
 }
 
-/// A block or an argument.
+/// A block, an argument or a whole file.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Node {
-    pub(crate) name: String,
-    pub(crate) labels: Vec<String>,
+pub struct Node {
+    /// A block's type, or an argument's name.
+    pub name: String,
+    /// Without their quotes.
+    pub labels: Vec<String>,
     pub(crate) span: Span,
     /// Only an argument has a value.
     pub(crate) value: Option<Expr>,
     /// Includes the value's quotes and parentheses.
     pub(crate) value_span: Span,
-    pub(crate) children: Vec<Node>,
+    /// The arguments and blocks inside it.
+    pub children: Vec<Node>,
 }
 
 impl Node {
+    /// Reads a file in the syntax that its name calls for. Unlike a [`crate::Module`], it keeps every block.
+    ///
+    /// # Errors
+    /// The file can't be parsed.
+    pub fn read(file: &str, text: &str) -> Result<Self, SyntaxError> {
+        let children = if file.ends_with(".json") { json::parse(file, text, 0)?.0 } else { parse_hcl(file, text, 0)? };
+        Ok(Self { children, ..Self::default() })
+    }
+
+    /// The blocks inside it that have this type.
+    pub fn blocks<'a>(&'a self, kind: &'a str) -> impl Iterator<Item = &'a Self> {
+        self.children.iter().filter(move |child| child.name == kind && child.value.is_none())
+    }
+
     pub(crate) fn child(&self, name: &str) -> Option<&Self> {
         self.children.iter().find(|child| child.name == name)
     }
 
-    pub(crate) fn argument(&self, name: &str) -> Option<&Expr> {
+    /// The value of an argument inside it.
+    #[must_use]
+    pub fn argument(&self, name: &str) -> Option<&Expr> {
         self.child(name)?.value.as_ref()
     }
 
-    pub(crate) fn label(&self, index: usize) -> &str {
+    /// Empty if it has no such label.
+    pub fn label(&self, index: usize) -> &str {
         self.labels.get(index).map_or("", String::as_str)
     }
 
@@ -59,7 +81,9 @@ impl Node {
         if self.name == "dynamic" && !self.labels.is_empty() { self.label(0) } else { &self.name }
     }
 
-    pub(crate) fn is_repeated(&self) -> bool {
+    /// Whether it has a `count` or a `for_each`.
+    #[must_use]
+    pub fn is_repeated(&self) -> bool {
         self.argument("count").is_some() || self.argument("for_each").is_some()
     }
 
@@ -78,8 +102,9 @@ impl Node {
     }
 }
 
+/// An expression.
 #[derive(Debug, Clone)]
-pub(crate) struct Expr {
+pub struct Expr {
     pub(crate) span: Span,
     pub(crate) form: Form,
 }
@@ -150,7 +175,9 @@ pub(crate) fn address_length(root: &str) -> usize {
 }
 
 impl Expr {
-    pub(crate) fn text(&self) -> Option<&str> {
+    /// The string, if it is a plain one.
+    #[must_use]
+    pub fn text(&self) -> Option<&str> {
         if let Form::Literal(Value::String(text)) = &self.form { Some(text) } else { None }
     }
 
@@ -165,7 +192,8 @@ impl Expr {
     }
 
     /// The names in an address, without its keys. JSON and old configurations put addresses in quotes.
-    pub(crate) fn names(&self) -> Vec<String> {
+    #[must_use]
+    pub fn names(&self) -> Vec<String> {
         match &self.form {
             Form::Name(name) => vec![name.clone()],
             Form::Path(base, steps) => {
@@ -207,7 +235,7 @@ impl Expr {
 /// `base` is the offset of the file in its module.
 pub(crate) fn parse_hcl(file: &str, text: &str, base: usize) -> Result<Vec<Node>, SyntaxError> {
     let error = |line, message: &str| SyntaxError { file: file.to_owned(), line, message: message.to_owned() };
-    let body = drydock_project::hcl::parse(text).map_err(|fault| {
+    let body = crate::hcl::parse(text).map_err(|fault| {
         let index = text.bytes().take(fault.location().offset()).filter(|byte| *byte == b'\n').count();
         let cause = text.lines().nth(index).and_then(hidden_cause);
         error(
@@ -237,7 +265,7 @@ pub(crate) fn parse_expression(text: &str) -> Option<Expr> {
 
 /// `place` turns an offset in the text into one in the module.
 pub(crate) fn parse_template(text: &str, place: &dyn Fn(usize) -> usize) -> Option<Expr> {
-    let template = drydock_project::hcl::parse_template(text).ok()?;
+    let template = crate::hcl::parse_template(text).ok()?;
     Some(Converter { text, place }.template(&template, place(0)..place(text.len())))
 }
 
@@ -293,7 +321,7 @@ impl Converter<'_> {
             Expression::Conditional(choice) => {
                 let parts =
                     [&choice.cond_expr, &choice.true_expr, &choice.false_expr].map(|part| self.expression(part));
-                if drydock_project::hcl::is_long_chain(self.text, choice) {
+                if crate::hcl::is_long_chain(self.text, choice) {
                     Form::Call(LONG_CHAIN.to_owned(), parts.into())
                 } else {
                     Form::Conditional(Box::new(parts))

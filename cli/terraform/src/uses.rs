@@ -7,11 +7,12 @@ use hcl_edit::expr::BinaryOperator;
 use serde_json::Value;
 
 use crate::demand::{Collection, Demand, Primitive};
-use crate::evaluation::{Scope, Values, iteration};
+use crate::evaluation::Evaluator as _;
 use crate::facts::{Fact, Known, Marks};
 use crate::graph::{Graph, Position, Vertex};
 use crate::providers::WRITERS;
 use crate::rules::is_workspace;
+use crate::scope::{Scope, Values, iteration};
 use crate::syntax::{Expr, For, Form, Node, Reference, Span, Step};
 
 /// The arguments that name what a build has made.

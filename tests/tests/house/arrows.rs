@@ -295,7 +295,7 @@ const TABLE: &[Row] = &[
         others: None,
         never: SERVERS,
     },
-    Row { krate: "drydock-project", ours: &["drydock-client"], others: None, never: SERVERS },
+    Row { krate: "drydock-project", ours: &["drydock-terraform"], others: None, never: SERVERS },
     Row {
         krate: "drydock-simulate",
         ours: &["drydock-client", "drydock-controller", "drydock-node-agent", "drydock-rehearsal"],
@@ -305,7 +305,7 @@ const TABLE: &[Row] = &[
     Row { krate: "drydock-commands", ours: &["drydock-simulate"], others: None, never: &[] },
     Row { krate: "drydock-local", ours: &["drydock-commands", "drydock-project"], others: None, never: &[] },
     Row { krate: "drydock-stand-ins", ours: &["drydock-account", "drydock-client"], others: None, never: SERVERS },
-    Row { krate: "drydock-terraform", ours: &["drydock-project", "drydock-stand-ins"], others: None, never: SERVERS },
+    Row { krate: "drydock-terraform", ours: &["drydock-stand-ins"], others: None, never: SERVERS },
     Row { krate: "drydock-provider", ours: &["drydock-stand-ins"], others: None, never: SERVERS },
     Row {
         krate: "drydock-dev",

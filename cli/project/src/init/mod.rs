@@ -28,6 +28,7 @@ use clap::Args;
 use drydock_client::failure::Failure;
 use drydock_client::output;
 use drydock_client::output::{Format, Screen};
+use drydock_terraform::guess::UNKNOWN;
 use serde_json::json;
 
 use self::candidate::{Candidate, Kind};
@@ -40,9 +41,6 @@ use crate::names::{has_word, words};
 use crate::project::{
     COMPOSE_FILE_NAMES, FILE_NAMES, Purpose, file_name, first_file, is_compose_file, real_folder, resolve,
 };
-
-/// Stands for a value, or a part of one, that is known only in a deployment.
-const UNKNOWN: &str = "*";
 
 /// The arguments of `drydock init`.
 #[derive(Debug, Args)]

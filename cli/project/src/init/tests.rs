@@ -369,6 +369,31 @@ fn a_unit_is_proposed_in_place_of_its_module() {
 }
 
 #[test]
+fn a_units_settings_are_followed_through_other_files_into_a_module_in_json() {
+    let shared = r#"
+        locals {
+          env    = read_terragrunt_config("${get_terragrunt_dir()}/../env.hcl")
+          circle = read_terragrunt_config(find_in_parent_folders("root.hcl"))
+          module = local.env.locals.region == "" ? "other" : "app"
+        }
+        inputs = merge(local.env.locals, { name = lower("${basename(get_terragrunt_dir())}-API") })"#;
+    let unit = r#"
+        include "root" { path = find_in_parent_folders("root.hcl") }
+        terraform { source = "${get_parent_terragrunt_dir()}//aws/${include.root.locals.module}" }"#;
+    let module = r#"{ "resource": { "aws_ecr_repository": { "this": { "name": "${var.name}" } } } }"#;
+    let text = proposed(&Folder::with(&[
+        ("root.hcl", shared),
+        ("dev/env.hcl", "locals { region = \"eu-west-3\" }"),
+        ("dev/orders/terragrunt.hcl", unit),
+        ("aws/app/main.tf.json", module),
+        ("Dockerfile", ""),
+    ]));
+    for line in ["region: eu-west-3", "terragrunt: dev/orders\n", "orders-api: ."] {
+        assert!(text.contains(line), "{text}");
+    }
+}
+
+#[test]
 fn all_blockers_are_named_at_once() {
     let module = "module \"a\" { source = \"s3::https://bucket/a.zip\" }\nmodule \"b\" { source = \"./b\" }";
     let folder = Folder::with(&[

@@ -1,6 +1,7 @@
 //! Tests of the reader and of the copy, without Terraform.
 
 mod copies;
+mod evaluation;
 mod needs;
 mod repairs;
 mod sensitive;

@@ -3,18 +3,18 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-use hcl_edit::structure::Block;
+use drydock_terraform::Node;
+use drydock_terraform::guess::{Names as _, decode_json, text};
 use serde_json::{Map, Value};
 
-use super::evaluate::{Evaluator, Scope};
-use super::functions::{decode_json, text};
+use super::scope::Scope;
 use super::{literal, state};
 use crate::init::candidate::{Candidate, Container, count};
 use crate::init::{UNKNOWN, has_word};
 
 /// Levels of modules. Deeper modules aren't looked at.
 const DEPTH_MAX: usize = 8;
-/// What a visit to a module counts against the evaluator's bound.
+/// What a visit to a module counts against the stack's budget.
 const MODULE_WORK: usize = 1_000;
 
 /// The resources that a module is assumed to have if its code isn't here.
@@ -32,50 +32,47 @@ const SERVICE_ARGUMENTS: [&str; 8] = [
 ];
 
 /// Returns the folders of the modules that were visited.
-pub(super) fn collect(evaluator: &Evaluator<'_>, scope: &Scope<'_>, stack: &mut Candidate) -> BTreeSet<PathBuf> {
+pub(super) fn collect(scope: &Scope<'_>, stack: &mut Candidate) -> BTreeSet<PathBuf> {
     let mut visited = BTreeSet::from([scope.folder.clone()]);
-    if calls(scope).count() > DEPTH_MAX || !evaluator.spend(MODULE_WORK) {
+    if calls(scope).count() > DEPTH_MAX || !scope.budget().spend(MODULE_WORK) {
         return visited;
     }
-    let resources = |kind| evaluator.blocks(&scope.folder, "resource").filter(move |block| block.has_labels(&[kind]));
+    let resources = |kind: &'static str| scope.blocks("resource").filter(move |block| block.label(0) == kind);
     stack.services = stack
         .services
         .saturating_add(count(resources("aws_ecs_service").chain(resources("aws_ecs_express_gateway_service"))));
-    stack.size = stack.size.saturating_add(count(evaluator.blocks(&scope.folder, "resource")));
+    stack.size = stack.size.saturating_add(count(scope.blocks("resource")));
     for block in resources("aws_ecr_repository") {
-        for (_, instance) in evaluator.instances(block, scope) {
-            stack.repositories.extend(evaluator.attribute(block, "name", &instance).as_ref().map(text));
+        for (_, instance) in scope.instances(block) {
+            stack.repositories.extend(instance.argument(block, "name").as_ref().map(text));
         }
     }
     for block in resources("aws_ecs_task_definition") {
-        for (_, instance) in evaluator.instances(block, scope) {
-            let attribute = |name| evaluator.attribute(block, name, &instance).as_ref().map(text);
+        for (_, instance) in scope.instances(block) {
+            let attribute = |name| instance.argument(block, name).as_ref().map(text);
             let task = unknown_container(block, scope, attribute("family"));
             let definitions = attribute("container_definitions").and_then(|json| decode_json(&json));
             let containers = definitions.map_or_else(Vec::new, |definitions| containers_in(&definitions, &task));
             stack.containers.extend(if containers.is_empty() { vec![task] } else { containers });
         }
     }
-    let states =
-        evaluator.blocks(&scope.folder, "data").filter_map(|block| state::remote_state(evaluator, block, scope));
+    let states = scope.blocks("data").filter_map(|block| state::remote_state(block, scope));
     stack.links.remote_states.extend(states);
-    for call in evaluator.blocks(&scope.folder, "module") {
+    for call in scope.blocks("module") {
         let Some(source) = literal(call, "source") else { continue };
-        for (_, instance) in evaluator.instances(call, scope) {
+        for (_, instance) in scope.instances(call) {
             match instance.inside(call) {
                 Some(inside) if !inside.folder.read_dir().is_ok_and(|mut entries| entries.next().is_some()) => {
-                    let folder = evaluator.files.relative(&inside.folder);
+                    let folder = scope.root.files.relative(&inside.folder);
                     stack.blockers.insert(format!(
                         "The module {folder} is missing; it may be a git submodule, or be fetched by the deployment."
                     ));
                 }
-                Some(inside) => visited.extend(collect(evaluator, &inside, stack)),
+                Some(inside) => visited.extend(collect(&inside, stack)),
                 None => {
-                    let names = call.body.attributes().map(|attribute| attribute.key.as_str());
                     let is_of_interest = has_word(source, &["ecs", "fargate"])
-                        || names.into_iter().any(|name| SERVICE_ARGUMENTS[1..].contains(&name));
-                    let arguments =
-                        if is_of_interest { evaluator.attributes(&call.body, &instance) } else { Map::new() };
+                        || SERVICE_ARGUMENTS[1..].iter().any(|name| call.argument(name).is_some());
+                    let arguments = if is_of_interest { instance.arguments(call) } else { Map::new() };
                     collect_remote(source, &unknown_container(call, scope, None).label, &arguments, stack);
                 }
             }
@@ -108,11 +105,11 @@ pub(super) fn collect_remote(source: &str, label: &str, arguments: &Map<String, 
 }
 
 /// The `module` blocks that lead to a scope.
-fn calls<'a>(scope: &Scope<'a>) -> impl Iterator<Item = &'a Block> + use<'a> {
+fn calls<'a>(scope: &Scope<'a>) -> impl Iterator<Item = &'a Node> + use<'a> {
     std::iter::successors(scope.caller, |(_, outer)| outer.caller).map(|(call, _)| call)
 }
 
-fn unknown_container(block: &Block, scope: &Scope<'_>, family: Option<String>) -> Container {
+fn unknown_container(block: &Node, scope: &Scope<'_>, family: Option<String>) -> Container {
     let labels: Vec<&str> =
         calls(scope).chain([block]).filter_map(|block| Some(block.labels.last()?.as_str())).collect();
     let family = family.unwrap_or_else(|| UNKNOWN.to_owned());

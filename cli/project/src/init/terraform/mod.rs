@@ -1,8 +1,7 @@
 //! Finds root modules and Terragrunt's units, their variables, and the containers that they and their local modules define.
 
 mod containers;
-mod evaluate;
-mod functions;
+mod scope;
 mod state;
 mod units;
 mod variables;
@@ -10,10 +9,11 @@ mod variables;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use hcl_edit::structure::{Block, Body};
-use serde_json::{Map, Value};
+use drydock_terraform::Node;
+use drydock_terraform::guess::{Budget, Names as _, text};
+use serde_json::Value;
 
-use self::evaluate::{Evaluator, Scope};
+use self::scope::{Root, Scope};
 pub(super) use self::state::likeness;
 use super::candidate::{Candidate, Kind};
 use super::deployments::Deployment;
@@ -23,11 +23,12 @@ use super::inputs::Input;
 use super::{Search, account, has_word};
 use crate::names::{is_account, is_region};
 use crate::project::{file_name, resolve};
+use crate::terragrunt::is_code;
 
 /// The files of a folder.
 #[derive(Default)]
 struct Module {
-    blocks: Vec<Block>,
+    body: Node,
     text: String,
 }
 
@@ -37,41 +38,36 @@ type Modules = BTreeMap<PathBuf, Module>;
 pub(super) fn find(search: &Search<'_>) -> Vec<Candidate> {
     let files = search.files;
     let mut modules = Modules::new();
-    for path in files.with_extension(&["tf", "tofu"]) {
+    for path in files.paths.iter().filter(|path| is_code(&file_name(path))) {
         let module = modules.entry(folder_of(path).to_owned()).or_default();
         let Some(text) = files.text(path) else { continue };
-        module.blocks.extend(parse(files, path, &text).into_iter().flat_map(Body::into_blocks));
+        module.body.children.extend(parse(files, path, &text).into_iter().flat_map(|file| file.children));
         module.text.push_str(&text);
-    }
-    for path in files.with_extension(&["json"]).filter(|path| file_name(path).ends_with(".tf.json")) {
-        modules.entry(folder_of(path).to_owned()).or_default();
     }
     let (mut stacks, mut called) = units::find(search, &modules);
     let units: BTreeSet<PathBuf> = stacks.iter().map(|unit| unit.path.clone()).collect();
     for (folder, module) in &modules {
-        called.extend(module.blocks.iter().filter_map(|block| local_source(folder, block)));
+        called.extend(module.body.blocks("module").filter_map(|block| local_source(folder, block)));
     }
     let is_root = |folder: &&PathBuf| {
         !units.contains(*folder) && (!called.contains(*folder) || search.wanted.contains(&folder.as_path()))
     };
-    stacks.extend(
-        modules.keys().filter(is_root).map(|folder| root_module(search, &Evaluator::new(files, &modules), folder)),
-    );
+    stacks.extend(modules.keys().filter(is_root).map(|folder| root_module(search, &modules, folder)));
     stacks
 }
 
-fn parse(files: &Files, path: &Path, text: &str) -> Option<Body> {
-    let body = crate::hcl::parse(text);
-    files.or_broken(path, body.map_err(|error| format!("line {}: {}", error.location().line(), error.message())))
+fn parse(files: &Files, path: &Path, text: &str) -> Option<Node> {
+    let file = Node::read(&file_name(path), text);
+    files.or_broken(path, file.map_err(|error| format!("line {}: {}", error.line, error.message)))
 }
 
-fn literal<'a>(block: &'a Block, attribute: &str) -> Option<&'a str> {
-    block.body.get_attribute(attribute)?.value.as_str()
+fn literal<'a>(block: &'a Node, argument: &str) -> Option<&'a str> {
+    block.argument(argument)?.text()
 }
 
 /// The folder of the module that a block calls, unless that module must be downloaded.
-fn local_source(folder: &Path, block: &Block) -> Option<PathBuf> {
-    module_folder(folder, literal(block, "source").filter(|_| block.has_ident("module"))?)
+fn local_source(folder: &Path, call: &Node) -> Option<PathBuf> {
+    module_folder(folder, literal(call, "source")?)
 }
 
 fn module_folder(caller: &Path, source: &str) -> Option<PathBuf> {
@@ -85,22 +81,24 @@ fn module_folder(caller: &Path, source: &str) -> Option<PathBuf> {
     Some(resolve(repository, subfolder)).filter(|folder| folder.is_dir() && folder != caller)
 }
 
-fn root_module(search: &Search<'_>, evaluator: &Evaluator<'_>, folder: &Path) -> Candidate {
+fn root_module(search: &Search<'_>, modules: &Modules, folder: &Path) -> Candidate {
     let files = search.files;
     let mut stack = Candidate::new(Kind::Terraform, folder, files);
     let deployments = search.deployments.of(&stack);
-    let values = variables::choose(search, evaluator, &deployments, &mut stack);
-    let scope = Scope::root(folder, &values);
-    provider_settings(evaluator, &scope, &values, &mut stack);
-    state::collect(evaluator, &scope, &mut stack);
-    let visited = containers::collect(evaluator, &scope, &mut stack);
-    let is_configured = stack.links.state.is_some() || evaluator.blocks(folder, "provider").next().is_some();
+    let values = variables::choose(search, modules, &deployments, &mut stack);
+    let root = Root { files, modules, folder, variables: &values, budget: Budget::default() };
+    let scope = Scope::new(&root);
+    provider_settings(&scope, &mut stack);
+    state::collect(&scope, &mut stack);
+    let visited = containers::collect(&scope, &mut stack);
+    let is_configured = stack.links.state.is_some() || scope.blocks("provider").next().is_some();
     let path = files.relative(folder);
     stack.is_nested = has_word(&path, &["template"]) || (has_word(&path, &["module", "modules"]) && !is_configured);
-    if visited.iter().any(|folder| evaluator.text(folder).contains("terraform.workspace")) {
+    if visited.iter().filter_map(|folder| modules.get(folder)).any(|module| module.text.contains("terraform.workspace"))
+    {
         stack.settings.extend(workspace(files, &deployments, &stack));
     }
-    account::complete(&mut stack, &deployments, &[evaluator.text(folder), &Value::from(values.clone()).to_string()]);
+    account::complete(&mut stack, &deployments, &[scope.text(), &Value::from(values.clone()).to_string()]);
     stack
 }
 
@@ -119,18 +117,19 @@ fn workspace(files: &Files, deployments: &[&Deployment], stack: &Candidate) -> O
 }
 
 /// Takes the account and the region from the default AWS provider, or from the variables.
-fn provider_settings(evaluator: &Evaluator<'_>, scope: &Scope<'_>, values: &Map<String, Value>, stack: &mut Candidate) {
-    let providers = evaluator.blocks(&scope.folder, "provider").filter(|block| block.has_labels(&["aws"]));
+fn provider_settings(scope: &Scope<'_>, stack: &mut Candidate) {
+    let values = scope.root.variables;
     let (mut accounts, mut regions) = (Vec::new(), Vec::new());
-    for provider in providers.filter(|block| !block.body.has_attribute("alias")) {
-        regions.extend(evaluator.attribute(provider, "region", scope));
-        accounts.extend(evaluator.attribute(provider, "allowed_account_ids", scope).map(|ids| ids[0].clone()));
-        let roles =
-            provider.body.get_blocks("assume_role").filter_map(|block| evaluator.attribute(block, "role_arn", scope));
+    for provider in
+        scope.blocks("provider").filter(|block| block.label(0) == "aws" && block.argument("alias").is_none())
+    {
+        regions.extend(scope.argument(provider, "region"));
+        accounts.extend(scope.argument(provider, "allowed_account_ids").map(|ids| ids[0].clone()));
+        let roles = provider.blocks("assume_role").filter_map(|block| scope.argument(block, "role_arn"));
         accounts.extend(roles.filter_map(|arn| Some(Value::from(arn.as_str()?.split(':').nth(4)?))));
     }
     accounts.extend(["aws_account_id", "account_id"].iter().filter_map(|name| values.get(*name)).cloned());
     regions.extend(["aws_region", "region"].iter().filter_map(|name| values.get(*name)).cloned());
-    stack.account = accounts.iter().map(functions::text).find(|text| is_account(text));
-    stack.region = regions.iter().map(functions::text).find(|text| is_region(text));
+    stack.account = accounts.iter().map(text).find(|text| is_account(text));
+    stack.region = regions.iter().map(text).find(|text| is_region(text));
 }

@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use hcl_edit::structure::Block;
+use drydock_terraform::Node;
+use drydock_terraform::guess::{Names as _, text};
 use serde_json::Value;
 
-use super::evaluate::{Evaluator, Scope};
-use super::functions::text;
+use super::scope::Scope;
 use crate::init::candidate::{Candidate, RemoteState};
 use crate::init::environment::Environment;
 use crate::init::files::Files;
@@ -16,13 +16,11 @@ use crate::names::fits;
 use crate::project::{file_name, resolve};
 
 /// Records a root module's outputs and the place of its state.
-pub(super) fn collect(evaluator: &Evaluator<'_>, scope: &Scope<'_>, stack: &mut Candidate) {
-    let outputs = evaluator.blocks(&scope.folder, "output").filter_map(|block| block.labels.first());
-    stack.links.offers = outputs.map(|name| name.as_str().to_owned()).collect();
-    let settings = evaluator.blocks(&scope.folder, "terraform").flat_map(|block| block.body.blocks());
-    for backend in settings.filter(|block| block.has_ident("backend") || block.has_ident("cloud")) {
-        let block = backend.body.get_blocks("workspaces").next().unwrap_or(backend);
-        stack.links.state = Some(place(&evaluator.attributes(&block.body, scope).into()));
+pub(super) fn collect(scope: &Scope<'_>, stack: &mut Candidate) {
+    stack.links.offers = scope.blocks("output").filter_map(|block| block.labels.first().cloned()).collect();
+    for backend in scope.blocks("terraform").flat_map(|block| block.blocks("backend").chain(block.blocks("cloud"))) {
+        let block = backend.blocks("workspaces").next().unwrap_or(backend);
+        stack.links.state = Some(place(&scope.arguments(block).into()));
     }
 }
 
@@ -34,9 +32,9 @@ fn place(settings: &Value) -> String {
         .map_or_else(|| UNKNOWN.to_owned(), text)
 }
 
-pub(super) fn remote_state(evaluator: &Evaluator<'_>, block: &Block, scope: &Scope<'_>) -> Option<RemoteState> {
-    let label = block.labels.get(1).filter(|_| block.has_labels(&["terraform_remote_state"]))?.as_str();
-    if evaluator.attribute(block, "count", scope).is_some_and(|count| count == 0) {
+pub(super) fn remote_state(block: &Node, scope: &Scope<'_>) -> Option<RemoteState> {
+    let label = block.labels.get(1).filter(|_| block.label(0) == "terraform_remote_state")?.as_str();
+    if scope.argument(block, "count").is_some_and(|count| count == 0) {
         return None;
     }
     let reference = format!("terraform_remote_state.{label}");
@@ -50,8 +48,8 @@ pub(super) fn remote_state(evaluator: &Evaluator<'_>, block: &Block, scope: &Sco
     };
     Some(RemoteState {
         label: label.to_owned(),
-        state: place(&evaluator.attribute(block, "config", scope)?),
-        outputs: evaluator.text(&scope.folder).split(&reference).skip(1).filter_map(output).collect(),
+        state: place(&scope.argument(block, "config")?),
+        outputs: scope.text().split(&reference).skip(1).filter_map(output).collect(),
     })
 }
 

@@ -3,7 +3,9 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use super::evaluate::{Evaluator, Scope};
+use drydock_terraform::guess::Budget;
+
+use super::scope::{Root, Scope};
 use super::{Modules, containers, module_folder, provider_settings};
 use crate::init::candidate::{Candidate, Kind, count};
 use crate::init::files::folder_of;
@@ -29,11 +31,12 @@ fn candidate(search: &Search<'_>, modules: &Modules, folder: &Path, used: &mut B
     let mut stack = Candidate::new(Kind::Terragrunt, folder, files);
     let source = unit.source.as_deref().unwrap_or(".");
     let module = module_folder(folder, source).filter(|module| modules.contains_key(module));
-    let evaluator = Evaluator::new(files, modules);
-    let scope = Scope::root(module.as_deref().unwrap_or(folder), &unit.inputs);
-    provider_settings(&evaluator, &scope, &unit.inputs, &mut stack);
+    let code = module.as_deref().unwrap_or(folder);
+    let root = Root { files, modules, folder: code, variables: &unit.inputs, budget: Budget::default() };
+    let scope = Scope::new(&root);
+    provider_settings(&scope, &mut stack);
     if module.is_some() {
-        containers::collect(&evaluator, &scope, &mut stack);
+        containers::collect(&scope, &mut stack);
     } else {
         let name = file_name(folder);
         let source = if source.contains(UNKNOWN) || unit.source.is_none() { &name } else { source };

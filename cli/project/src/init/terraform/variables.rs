@@ -4,15 +4,16 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use hcl_edit::structure::Block;
+use drydock_terraform::Node;
+use drydock_terraform::guess::{Budget, Names as _};
 use serde_json::{Map, Value};
 
-use super::evaluate::{Evaluator, Scope};
-use super::parse;
+use super::scope::{Root, Scope};
+use super::{Modules, parse};
 use crate::init::candidate::Candidate;
 use crate::init::deployments::Deployment;
 use crate::init::environment::Environment;
-use crate::init::files::{folder_of, relative};
+use crate::init::files::{Files, folder_of, relative};
 use crate::init::inputs::{Input, is_blank};
 use crate::init::{Search, UNKNOWN, has_word, proposal};
 use crate::names::fits;
@@ -34,21 +35,20 @@ struct VarFile<'a> {
 /// Fills in the stack's files and inputs, and returns the values of its variables.
 pub(super) fn choose(
     search: &Search<'_>,
-    evaluator: &Evaluator<'_>,
+    modules: &Modules,
     deployments: &[&Deployment],
     stack: &mut Candidate,
 ) -> Values {
     let (files, folder) = (search.files, stack.path.clone());
-    let declared: Vec<(&str, &Block)> = evaluator
-        .blocks(&folder, "variable")
-        .filter_map(|block| Some((block.labels.first()?.as_str(), block)))
-        .collect();
+    let variables = modules.get(&folder).into_iter().flat_map(|module| module.body.blocks("variable"));
+    let declared: Vec<(&str, &Node)> =
+        variables.filter_map(|block| Some((block.labels.first()?.as_str(), block))).collect();
     let is_declared = |name: &String| declared.iter().any(|(known, _)| known == name);
     let required: BTreeSet<&str> =
-        declared.iter().filter(|(_, block)| !block.body.has_attribute("default")).map(|(name, _)| *name).collect();
+        declared.iter().filter(|(_, block)| block.argument("default").is_none()).map(|(name, _)| *name).collect();
 
     let (examples, found): (Vec<_>, Vec<_>) =
-        nearby_files(evaluator, deployments, &folder).into_iter().partition(|file| !is_usable(file.path));
+        nearby_files(files, modules, deployments, &folder).into_iter().partition(|file| !is_usable(file.path));
     let (mut automatic, mut optional): (Vec<_>, Vec<_>) =
         found.into_iter().partition(|file| is_automatic(&folder, file.path));
     automatic.sort_by_key(|file| file_name(file.path).contains(".auto."));
@@ -133,23 +133,27 @@ fn select<'a>(
 }
 
 /// The files in and below a module's folder, those beside it that belong to no other module, and those that its deployments pass.
-fn nearby_files<'a>(evaluator: &Evaluator<'a>, deployments: &[&Deployment], folder: &Path) -> Vec<VarFile<'a>> {
+fn nearby_files<'a>(
+    files: &'a Files,
+    modules: &Modules,
+    deployments: &[&Deployment],
+    folder: &Path,
+) -> Vec<VarFile<'a>> {
     let named: Vec<String> =
         deployments.iter().flat_map(|one| one.paths(&["file", "files", "tfvars"], Some(folder))).collect();
     let parent = folder_of(folder);
     let read = |path: &'a PathBuf| {
-        let owner =
-            path.ancestors().take_while(|above| *above != parent).find(|above| evaluator.modules.contains_key(*above));
+        let owner = path.ancestors().take_while(|above| *above != parent).find(|above| modules.contains_key(*above));
         let is_named = named.iter().any(|pattern| fits(pattern, &path.to_string_lossy()));
         let name = relative(if path.starts_with(folder) { folder } else { parent }, path);
         let is_near =
             owner == Some(folder) || (owner.is_none() && path.starts_with(parent) && name.matches('/').count() <= 2);
         let is_backend = has_word(&name, &["backend", "backends"]);
-        let values = (is_near || is_named).then(|| read_values(evaluator, path))??;
+        let values = (is_near || is_named).then(|| read_values(files, path))??;
         let is_state = is_backend && ["bucket", "key"].iter().any(|key| values.contains_key(*key));
         (!is_state).then(|| VarFile { path, environment: Environment::of(&name), is_named, values })
     };
-    evaluator.files.var_files.iter().filter_map(read).take(FILES_MAX).collect()
+    files.var_files.iter().filter_map(read).take(FILES_MAX).collect()
 }
 
 /// Whether a file is meant for Terraform, and isn't an example or a template of such a file.
@@ -165,15 +169,21 @@ fn is_automatic(folder: &Path, path: &Path) -> bool {
     folder_of(path) == folder && (name == "terraform.tfvars" || name.ends_with(".auto.tfvars"))
 }
 
-fn read_values(evaluator: &Evaluator<'_>, path: &Path) -> Option<Values> {
-    let files = evaluator.files;
+fn read_values(files: &Files, path: &Path) -> Option<Values> {
     let text = files.text(path)?;
     if file_name(path).contains(".json") {
         return files.or_note(path, serde_json::from_str(&text));
     }
-    // A template of such a file needn't be valid.
-    let body = if is_usable(path) { parse(files, path, &text) } else { crate::hcl::parse(&text).ok() };
-    Some(evaluator.attributes(&body?, &Scope::root(folder_of(path), &Map::new())))
+    // A template of such a file needn't be valid, and its placeholders are unknown.
+    let body = if is_usable(path) { parse(files, path, &text) } else { Node::read(&file_name(path), &text).ok() };
+    let root = Root {
+        files,
+        modules: &Modules::new(),
+        folder: folder_of(path),
+        variables: &Map::new(),
+        budget: Budget::default(),
+    };
+    Some(Scope::new(&root).arguments(&body?))
 }
 
 /// A value of the command line. A list or an object counts only if it is JSON.
@@ -181,9 +191,6 @@ fn typed(text: &str) -> Option<Value> {
     if text.starts_with(['[', '{']) { serde_json::from_str(text).ok() } else { Some(text.into()) }
 }
 
-fn is_string(variable: &Block) -> bool {
-    variable
-        .body
-        .get_attribute("type")
-        .is_none_or(|kind| kind.value.as_variable().is_some_and(|name| name.as_str() == "string"))
+fn is_string(variable: &Node) -> bool {
+    variable.argument("type").is_none_or(|kind| kind.names() == ["string"])
 }

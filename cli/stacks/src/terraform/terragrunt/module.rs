@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 
 use crate::templates::source::{read, wrong};
 use drydock_client::failure::Failure;
-use drydock_project::hcl::parse;
 use drydock_project::plan::Terraform;
 use drydock_stand_ins::{Need, Shape};
+use drydock_terraform::hcl::parse;
 use drydock_terraform::read_variables;
 use hcl_edit::expr::Expression;
 use hcl_edit::parser::parse_expr;

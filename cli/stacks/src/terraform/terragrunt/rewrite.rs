@@ -9,8 +9,8 @@ use std::fmt::Write as _;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-use drydock_project::hcl::parse;
 use drydock_stand_ins::{Need, Shape};
+use drydock_terraform::hcl::parse;
 use drydock_terraform::quoted;
 use hcl_edit::Span as _;
 use hcl_edit::expr::{Expression, FuncCall, Traversal, TraversalOperator};

@@ -28,7 +28,7 @@ fn edited(text: &str, declared: &str) -> Edited {
         variables: Some(&variables),
     };
     let edited = edit(Path::new("/shop/root.hcl"), text, &setting);
-    assert!(drydock_project::hcl::parse(&edited.text).is_ok(), "{}", edited.text);
+    assert!(drydock_terraform::hcl::parse(&edited.text).is_ok(), "{}", edited.text);
     edited
 }
 

@@ -15,8 +15,7 @@ const SIGNS_BACK: usize = 64;
 const INNER_SIGNS_MAX: usize = 16;
 
 /// Whether a conditional only stands for a long chain of operators, whose value is then unknown. `text` is the text as it was written.
-#[must_use]
-pub fn is_long_chain(text: &str, choice: &Conditional) -> bool {
+pub(crate) fn is_long_chain(text: &str, choice: &Conditional) -> bool {
     let gap =
         choice.cond_expr.span().zip(choice.true_expr.span()).and_then(|(left, right)| text.get(left.end..right.start));
     gap.is_some_and(|gap| !gap.contains('?'))

@@ -2,7 +2,7 @@
 
 mod chains;
 
-pub use chains::is_long_chain;
+pub(crate) use chains::is_long_chain;
 use hcl_edit::parser::{self, Error};
 use hcl_edit::structure::Body;
 use hcl_edit::template::Template;
@@ -21,10 +21,7 @@ pub fn parse(text: &str) -> Result<Body, Error> {
 }
 
 /// Parses a template, or a string of Terraform's JSON.
-///
-/// # Errors
-/// As [`parse`].
-pub fn parse_template(text: &str) -> Result<Template, Error> {
+pub(crate) fn parse_template(text: &str) -> Result<Template, Error> {
     parse_mended(text, parser::parse_template)
 }
 
