@@ -281,13 +281,13 @@ fn advice(exception: &str, message: &str) -> Option<&'static str> {
             "deregister its instances first: `drydock container-instance deregister INSTANCE --force`"
         }
         "ThrottlingException" => "the control plane is busy; try again in a moment",
-        "ClientException" | "InvalidParameterException" => advice_for(EcsRefusal::of(message)?)?,
+        "ClientException" | "InvalidParameterException" => advice_for(EcsRefusal::of(message)?),
         _ => return None,
     })
 }
 
-const fn advice_for(refusal: EcsRefusal) -> Option<&'static str> {
-    Some(match refusal {
+const fn advice_for(refusal: EcsRefusal) -> &'static str {
+    match refusal {
         EcsRefusal::InactiveDefinition => "register it again: `drydock task-definition register -f FILE`",
         EcsRefusal::NoDefinition => "`drydock task-definition list` shows them all",
         EcsRefusal::ServiceExists => "a service of this name exists; change it with `drydock service update`",
@@ -309,9 +309,7 @@ const fn advice_for(refusal: EcsRefusal) -> Option<&'static str> {
              --force-new-deployment --wait`, otherwise `drydock task run --enable-execute-command`"
         }
         EcsRefusal::NoInstances => "add --launch-type FARGATE, or run `drydock agent`",
-        // The loader explains a mistake in a task definition, because it knows the line.
-        _ => return None,
-    })
+    }
 }
 
 #[cfg(test)]

@@ -163,7 +163,7 @@ impl DefinitionFile {
     }
 
     pub(super) async fn register(self, context: &Context) -> Result<RegisterTaskDefinitionResponse, Failure> {
-        let rules = |request: &_| validate_registration(request).err().map(|error| error.message);
+        let rules = |request: &_| validate_registration(request).err();
         register(context, self.request).await.map_err(|failure| inputs::placed(failure, self.source.as_ref(), rules))
     }
 }

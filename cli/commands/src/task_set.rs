@@ -248,7 +248,7 @@ async fn create(
     }
     let service = request.service.clone().unwrap_or_default();
     let context = Context { cluster: request.cluster.clone().unwrap_or_default(), ..context.clone() };
-    let rules = |request: &_| rules::create_task_set(request).err().map(|error| error.message);
+    let rules = |request: &_| rules::create_task_set(request).err();
     let answer = context.client.ask(Kind::Idempotent, request).await.map_err(|failure: Failure| match &source {
         Some(source) => failure.placed(source, rules),
         None => failure,

@@ -149,7 +149,7 @@ fn note(file: &Path, change: &Change) -> String {
 /// Asks ECS's rules, which the controllers would ask later.
 fn check_service(request: &CreateServiceRequest, source: &Source) -> Result<(), LoadError> {
     let Err(error) = rules::create_service(&completed(request).0) else { return Ok(()) };
-    let refusal = |request: &_| rules::create_service(&completed(request).0).err().map(|error| error.message);
+    let refusal = |request: &_| rules::create_service(&completed(request).0).err();
     let placed = source.blame(error.name.as_str(), &error.message, refusal);
     Err(LoadError::Wrong(placed.unwrap_or_else(|| format!("{}: {error}", source.name()))))
 }

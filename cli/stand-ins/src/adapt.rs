@@ -82,7 +82,7 @@ pub fn check_definition(request: &RegisterTaskDefinitionRequest, source: &Source
         validate_registration(&supported).err()
     }
     let Some(error) = refusal(request) else { return Ok(()) };
-    let placed = source.blame(error.name.as_str(), &error.message, |request| Some(refusal(request)?.message));
+    let placed = source.blame(error.name.as_str(), &error.message, refusal);
     Err(LoadError::Wrong(placed.unwrap_or_else(|| format!("{}: {error}", source.name()))))
 }
 

@@ -407,13 +407,13 @@ fn a_long_line_is_shown_in_part() {
     assert!(error.contains("\"cpu\": 1"), "{error}");
 }
 
-/// ECS's texts name no place: the rules are asked which value they mean.
+/// ECS's texts name no place, but a refusal has the path of its field.
 #[test]
 fn a_value_that_ecs_refuses_is_found_in_the_file() {
     let check = |text: &str, expected: Expect| {
         let loaded = from_text::<RegisterTaskDefinitionRequest>("web.json", text, TASK_DEFINITION).unwrap();
         let refused = validate_registration(&loaded.request).unwrap_err();
-        let rules = |request: &RegisterTaskDefinitionRequest| validate_registration(request).err().map(|e| e.message);
+        let rules = |request: &RegisterTaskDefinitionRequest| validate_registration(request).err();
         let place = loaded.source.blame("ClientException", &refused.message, rules);
         expected.assert_eq(&place.unwrap_or_else(|| format!("no place: {}", refused.message)));
     };
@@ -477,7 +477,6 @@ fn a_value_that_ecs_refuses_is_found_in_the_file() {
                 3 |  "taskRoleArn": "<role>",
                   |                 ^"#]],
     );
-    // Replacing the volume's name would only bring an earlier refusal.
     check(
         "{\"family\": \"f\", \"volumes\": [{\"name\": \"v\"}], \"containerDefinitions\": [{\"name\": \"a\", \"image\": \"i\",\n\
          \"mountPoints\": [{\"sourceVolume\": \"v\", \"containerPath\": \"/v\"}], \"memory\": 512,\n\
@@ -518,8 +517,45 @@ fn a_value_that_ecs_refuses_is_found_in_the_file() {
 fn blamed(text: &str) -> String {
     let loaded = from_text::<RegisterTaskDefinitionRequest>("web.yaml", text, TASK_DEFINITION).unwrap();
     let refused = validate_registration(&loaded.request).unwrap_err();
-    let rules = |request: &RegisterTaskDefinitionRequest| validate_registration(request).err().map(|e| e.message);
+    let rules = |request: &RegisterTaskDefinitionRequest| validate_registration(request).err();
     loaded.source.blame("ClientException", &refused.message, rules).unwrap()
+}
+
+#[test]
+fn a_refusal_names_its_own_field_among_many() {
+    let first = "{ name: a, image: i, memory: 64, portMappings: [{ containerPort: 80, hostPort: 80, name: web }] }";
+    for (setting, path) in [
+        ("memoryReservation: 0", "memoryReservation"),
+        ("portMappings: [{ containerPort: 1 }, { containerPort: 2, hostPort: 80 }]", "portMappings[1].hostPort"),
+        ("portMappings: [{ containerPort: 1, name: web }]", "portMappings[0].name"),
+        ("environment: [{ name: A, value: a }, { value: b }]", "environment[1]"),
+        ("environmentFiles: [{ type: s3, value: 'arn:aws:s3:::a/b' }]", "environmentFiles[0].value"),
+        ("linuxParameters: { tmpfs: [{ containerPath: /a, size: 0 }] }", "linuxParameters.tmpfs[0].size"),
+        ("ulimits: [{ name: nofile, softLimit: 2, hardLimit: 1 }]", "ulimits[0].softLimit"),
+        ("logConfiguration: { logDriver: awslogs, options: { awslogs-group: a } }", "logConfiguration.options"),
+        ("dependsOn: [{ containerName: c, condition: START }]", "dependsOn[0].containerName"),
+        ("links: [b]", "links"),
+    ] {
+        let text =
+            format!("family: f\ncontainerDefinitions:\n- {first}\n- {{ name: b, image: i, memory: 64,\n  {setting} }}");
+        let error = blamed(&text);
+        assert!(
+            error.starts_with("web.yaml:5:") && error.contains(&format!(": containerDefinitions[1].{path}: ")),
+            "{error}"
+        );
+    }
+}
+
+#[test]
+fn a_services_refusal_names_its_field_unless_the_file_is_not_the_cause() {
+    let text = "serviceName: a\ntaskDefinition: a\ndesiredCount: 1\ndeploymentConfiguration:\n  maximumPercent: 50\n";
+    let source = from_text::<CreateServiceRequest>("a.yaml", text, SERVICE).unwrap().source;
+    let blame = |text| {
+        source.blame("Refused", text, |request| drydock_model::requests::services::create_service(request).err())
+    };
+    let error = blame("maximumPercent must be at least 100").unwrap();
+    assert!(error.starts_with("a.yaml:5:19: deploymentConfiguration.maximumPercent: Refused: "), "{error}");
+    assert_eq!(blame("Cluster not found."), None);
 }
 
 /// Nothing that stands there is wrong: what is pointed at asks for what doesn't.
@@ -542,14 +578,15 @@ fn a_member_that_is_missing_is_asked_for_where_it_is_needed() {
               | ^
               = write `networkMode: awsvpc` beside `family`"]]
     .assert_eq(&blamed(fargate));
-    // Which of the images it is isn't said.
     let image = "123456789012.dkr.ecr.eu-west-1.amazonaws.com/web:1";
     let ecr = format!(
         "family: f\nrequiresCompatibilities: [FARGATE]\nnetworkMode: awsvpc\ncpu: '256'\nmemory: '512'\n\
          containerDefinitions:\n  - {{ name: side, image: i }}\n  - {{ name: app, image: '{image}' }}\n"
     );
     expect![[r"
-        web.yaml: ClientException: Fargate requires task definition to have execution role ARN to support ECR images.
+        web.yaml:8:18: containerDefinitions[1].image: ClientException: Fargate requires task definition to have execution role ARN to support ECR images.
+            8 |   - { name: app, image: '123456789012.dkr.ecr.eu-west-1.amazonaws.com/w
+              |                  ^
               = write `executionRoleArn: ecsTaskExecutionRole` beside `family`"]]
     .assert_eq(&blamed(&ecr));
 }

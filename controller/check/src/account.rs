@@ -191,7 +191,7 @@ impl<'a> Account<'a> {
 }
 
 fn respond(query: &Query<'_>, operation: &str, fields: &Value) -> Result<Vec<u8>, Unreadable> {
-    let refused = |error| Unreadable::Refused(operation.to_owned(), error);
+    let refused = |error| Unreadable::Refused(operation.into(), error);
     let (package, name) = operation.split_once(':').unwrap_or(("", operation));
     let request = Request::by_name(Registry::of(query.state), package, name, fields).map_err(refused)?;
     let response = answer::read(query.state, query.scope, query.now, &request, None).map_err(refused)?;

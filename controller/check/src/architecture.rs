@@ -42,6 +42,7 @@ pub(crate) fn examine(account: &Account<'_>, report: &mut Report) -> Result<(), 
             let cause = format!("The task definition asks for {wanted}, but its tasks run on {actual} here.");
             let draft = OTHER_ARCHITECTURE
                 .hint(workload.definition_resource.clone(), cause)
+                .at("runtimePlatform/cpuArchitecture")
                 .symptom(format!("A container whose image has no build for {wanted} stops with \"exec format error\"."))
                 .fix(format!("Make sure that the images that you deploy to AWS are built for {wanted}."));
             report.add(draft.affects(&workload.resource));

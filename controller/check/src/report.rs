@@ -55,14 +55,14 @@ impl Rule {
     }
 }
 
-/// A finding that isn't in a report yet, and the facts that it rests on.
+/// A finding that isn't in a report yet, the facts that it rests on, and the path of its field.
 #[derive(Debug, Clone)]
 #[must_use]
-pub struct Draft(pub Finding, Vec<Premise>);
+pub struct Draft(pub Finding, Vec<Premise>, String);
 
 impl From<Finding> for Draft {
     fn from(finding: Finding) -> Self {
-        Self(finding, Vec::new())
+        Self(finding, Vec::new(), String::new())
     }
 }
 
@@ -70,6 +70,12 @@ impl Draft {
     /// Names a fact without which there would be no finding.
     pub fn rests_on(mut self, premise: Premise) -> Self {
         self.1.push(premise);
+        self
+    }
+
+    /// Names the resource's field that is the cause, by names in any case and indices between slashes.
+    pub fn at(mut self, path: impl Into<String>) -> Self {
+        self.2 = path.into();
         self
     }
 
@@ -121,6 +127,8 @@ struct Cause {
 #[derive(Debug, Clone, Default)]
 pub struct Report {
     findings: BTreeMap<Cause, Finding>,
+    /// See [`Draft::at`].
+    fields: BTreeMap<Cause, String>,
     /// The facts that a check of templates has invented.
     assumed: BTreeSet<Premise>,
 }
@@ -136,12 +144,12 @@ pub(crate) fn doubt(finding: &mut Finding) {
 impl Report {
     /// A report in which a finding that rests on one of these facts is only *not checked*.
     pub(crate) fn assuming(assumed: BTreeSet<Premise>) -> Self {
-        Self { findings: BTreeMap::new(), assumed }
+        Self { assumed, ..Self::default() }
     }
 
     /// Adds a finding, or joins it with the finding of the same cause. The first of the most serious drafts gives the symptom and the fix.
     pub fn add(&mut self, draft: Draft) {
-        let Draft(mut finding, premises) = draft;
+        let Draft(mut finding, premises, field) = draft;
         if premises.iter().any(|premise| self.assumed.contains(premise)) {
             doubt(&mut finding);
         }
@@ -152,6 +160,7 @@ impl Report {
             sentence: finding.cause.clone(),
         };
         let Some(known) = self.findings.get_mut(&cause) else {
+            self.fields.extend((!field.is_empty()).then(|| (cause.clone(), field)));
             self.findings.insert(cause, finding);
             return;
         };
@@ -170,6 +179,12 @@ impl Report {
                 known.evidence.push(sentence);
             }
         }
+    }
+
+    /// The resource of each finding that names a field, with the field's path.
+    pub(crate) fn fields_mut(&mut self) -> impl Iterator<Item = (&mut FindingResource, &str)> {
+        let findings = self.findings.iter_mut();
+        findings.filter_map(|(cause, finding)| Some((finding.resource.as_mut()?, self.fields.get(cause)?.as_str())))
     }
 
     pub(crate) fn weigh(&mut self, doubts: &Doubts) {

@@ -190,7 +190,7 @@ fn examine_properties(account: &Account<'_>, stack: &Outline, report: &mut Repor
         for property in planned.unknown_properties() {
             let resource = declared(account, stack, &planned.logical_id, &planned.r#type);
             let cause = property.sentence();
-            report.add(match property.likeness {
+            let draft = match property.likeness {
                 Likeness::Misspelling(name) => UNKNOWN_PROPERTY
                     .would_fail(resource, cause)
                     .symptom("AWS refuses a resource with a property that its type doesn't have.")
@@ -206,7 +206,8 @@ fn examine_properties(account: &Account<'_>, stack: &Outline, report: &mut Repor
                 Likeness::Unlike => UNKNOWN_PROPERTY
                     .not_checked(resource, cause)
                     .fix(format!("Compare its name and its indentation with AWS's reference for {}.", planned.r#type)),
-            });
+            };
+            report.add(draft.at(property.path.join("/")));
         }
     }
 }

@@ -4,6 +4,8 @@ use std::fmt;
 
 use serde_json::{Map, Value};
 
+use crate::field::Field;
+
 macro_rules! exceptions {
     ($($name:ident = $text:literal,)+) => {
         /// Name of an exception of ECS or of a service beside it (the `__type` of an AWS JSON 1.1 error).
@@ -196,6 +198,8 @@ pub struct AwsError {
     pub resource_ids: Box<[String]>,
     /// Its other fields.
     pub fields: ErrorFields,
+    /// The request's field that it is about.
+    pub field: Field,
 }
 
 /// The fields of an exception beside its name and message, such as the `Key` of S3's `NoSuchKey`. Only clients see them: they never enter
@@ -206,7 +210,14 @@ impl AwsError {
     /// An exception with a text.
     #[must_use]
     pub fn new(origin: Origin, name: ExceptionName, message: impl Into<String>) -> Self {
-        Self { origin, name, message: message.into(), resource_ids: Box::default(), fields: None }
+        Self {
+            origin,
+            name,
+            message: message.into(),
+            resource_ids: Box::default(),
+            fields: None,
+            field: Field::default(),
+        }
     }
 
     /// Adds a field.

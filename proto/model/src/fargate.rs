@@ -62,6 +62,7 @@ pub fn check_size(cpu: u32, memory_mib: u32, windows: bool) -> Result<(), AwsErr
 
 /// The refusal of a size that Fargate doesn't sell.
 pub(crate) fn no_size(cpu: u32, memory_mib: u32) -> AwsError {
+    let field = if ROWS.iter().any(|(row, _)| *row == cpu) { "memory" } else { "cpu" };
     AwsError::client(
         Aws,
         format!(
@@ -69,6 +70,7 @@ pub(crate) fn no_size(cpu: u32, memory_mib: u32) -> AwsError {
              documentation for the valid values."
         ),
     )
+    .at(field)
 }
 
 /// Whether a Fargate task may have these CPU units and MiB.

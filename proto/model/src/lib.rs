@@ -22,6 +22,7 @@ pub mod doubts;
 pub mod ebs;
 pub mod error;
 pub mod fargate;
+pub mod field;
 pub mod filter_pattern;
 pub mod functions;
 pub mod ids;

@@ -7,6 +7,7 @@ use drydock_proto::ecs::{
 
 use crate::error::AwsError;
 use crate::error::Origin::{Aws, Gap};
+use crate::field::{At as _, each};
 use crate::query::Expression;
 
 /// Constraints of a task: those of its task definition and those of the request together.
@@ -36,10 +37,11 @@ pub const SHARED_HOST_PORTS: &str = "drydock.shared-host-ports";
 /// `InvalidParameterException`.
 pub fn check_constraints(constraints: &[PlacementConstraint], in_definition: usize) -> Result<(), AwsError> {
     if constraints.len().saturating_add(in_definition) > CONSTRAINTS_MAX {
-        return Err(AwsError::invalid_parameter(Aws, format!("Maximum number of constraints is {CONSTRAINTS_MAX}.")));
+        return Err(AwsError::invalid_parameter(Aws, format!("Maximum number of constraints is {CONSTRAINTS_MAX}."))
+            .at("placementConstraints"));
     }
-    constraints.iter().try_for_each(|constraint| match constraint.r#type() {
-        PlacementConstraintType::MemberOf => check_expression(constraint.expression.as_deref()),
+    each("placementConstraints", constraints, |constraint| match constraint.r#type() {
+        PlacementConstraintType::MemberOf => check_expression(constraint.expression.as_deref()).at("expression"),
         PlacementConstraintType::DistinctInstance if constraint.expression.as_deref().is_none_or(str::is_empty) => {
             Ok(())
         }
@@ -67,12 +69,13 @@ pub fn check_with_definition(
     if launch_type != LaunchType::Fargate {
         return Ok(());
     }
-    let what = match (constraints.is_empty(), strategies.is_empty()) {
+    let (what, field) = match (constraints.is_empty(), strategies.is_empty()) {
         (true, true) => return Ok(()),
-        (false, _) => "constraints",
-        (true, false) => "strategies",
+        (false, _) => ("constraints", "placementConstraints"),
+        (true, false) => ("strategies", "placementStrategy"),
     };
-    Err(AwsError::invalid_parameter(Aws, format!("Placement {what} are not supported with FARGATE launch type.")))
+    Err(AwsError::invalid_parameter(Aws, format!("Placement {what} are not supported with FARGATE launch type."))
+        .at(field))
 }
 
 /// Checks a task definition's constraints.
@@ -81,8 +84,10 @@ pub fn check_with_definition(
 /// `InvalidParameterException`.
 pub fn check_definition_constraints(constraints: &[TaskDefinitionPlacementConstraint]) -> Result<(), AwsError> {
     check_constraints(&[], constraints.len())?;
-    constraints.iter().try_for_each(|constraint| match constraint.r#type() {
-        TaskDefinitionPlacementConstraintType::MemberOf => check_expression(constraint.expression.as_deref()),
+    each("placementConstraints", constraints, |constraint| match constraint.r#type() {
+        TaskDefinitionPlacementConstraintType::MemberOf => {
+            check_expression(constraint.expression.as_deref()).at("expression")
+        }
         TaskDefinitionPlacementConstraintType::Unspecified => {
             Err(AwsError::invalid_parameter(Aws, "A placement constraint must have a type."))
         }
@@ -103,9 +108,10 @@ fn check_expression(expression: Option<&str>) -> Result<(), AwsError> {
 /// `InvalidParameterException`.
 pub fn check_strategies(strategies: &[PlacementStrategy]) -> Result<(), AwsError> {
     if strategies.len() > STRATEGIES_MAX {
-        return Err(AwsError::invalid_parameter(Aws, format!("Maximum number of strategies is {STRATEGIES_MAX}.")));
+        return Err(AwsError::invalid_parameter(Aws, format!("Maximum number of strategies is {STRATEGIES_MAX}."))
+            .at("placementStrategy"));
     }
-    strategies.iter().try_for_each(|strategy| {
+    each("placementStrategy", strategies, |strategy| {
         let field = strategy.field.as_deref().unwrap_or_default();
         let is = |name: &str| field.eq_ignore_ascii_case(name);
         let (kind, good) = match strategy.r#type() {

@@ -36,7 +36,10 @@ pub struct Row {
 /// `UnsupportedFeatureException`, whose text names the member.
 pub fn check<R>(table: &[Refusal<R>], request: &R) -> Result<(), AwsError> {
     match table.iter().find(|refusal| (refusal.given)(request)) {
-        Some(refusal) => Err(AwsError::unsupported(format!("{} isn't supported: {}.", refusal.field, refusal.reason))),
+        Some(Refusal { field, reason, .. }) => {
+            let outermost = field.split_once(':').map_or(*field, |(outermost, _)| outermost);
+            Err(AwsError::unsupported(format!("{field} isn't supported: {reason}.")).at(outermost))
+        }
         None => Ok(()),
     }
 }

@@ -31,6 +31,7 @@ use drydock_proto::ecs::{AssignPublicIp, LaunchType, NetworkConfiguration};
 
 use crate::error::Origin::{Aws, Gap};
 use crate::error::{AwsError, ExceptionName};
+use crate::field::At as _;
 use crate::names;
 use crate::pagination::Page;
 use crate::wire;
@@ -62,7 +63,7 @@ fn required<'a>(member: &str, text: &'a Option<String>) -> Result<&'a str, AwsEr
             other => words.push(other),
         }
     }
-    Err(AwsError::invalid_parameter(Aws, format!("{words} can not be blank.")))
+    Err(AwsError::invalid_parameter(Aws, format!("{words} can not be blank.")).at(member))
 }
 
 /// Checks how many there are of what a request lists.
@@ -112,7 +113,8 @@ pub fn check_client_token(token: Option<&str>, max: usize) -> Result<(), AwsErro
             Err(AwsError::invalid_parameter(
                 Aws,
                 format!("clientToken must have 1 to {max} ASCII characters from 33 to 126."),
-            ))
+            )
+            .at("clientToken"))
         }
         _ => Ok(()),
     }
@@ -122,13 +124,17 @@ pub fn check_client_token(token: Option<&str>, max: usize) -> Result<(), AwsErro
 pub(crate) fn check_network(network: Option<&NetworkConfiguration>) -> Result<(), AwsError> {
     let Some(network) = network else { return Ok(()) };
     let Some(vpc) = &network.awsvpc_configuration else {
-        return Err(AwsError::invalid_parameter(Aws, "awsvpcConfiguration must be specified."));
+        return Err(
+            AwsError::invalid_parameter(Aws, "awsvpcConfiguration must be specified.").at("networkConfiguration")
+        );
     };
     if vpc.subnets.is_empty() {
-        return Err(AwsError::invalid_parameter(Aws, "subnets can not be empty."));
+        return Err(AwsError::invalid_parameter(Aws, "subnets can not be empty.")
+            .at("networkConfiguration/awsvpcConfiguration/subnets"));
     }
-    listed("subnets", &vpc.subnets, 1, SUBNETS_MAX)?;
+    listed("subnets", &vpc.subnets, 1, SUBNETS_MAX).at("networkConfiguration/awsvpcConfiguration/subnets")?;
     listed("securityGroups", &vpc.security_groups, 0, SECURITY_GROUPS_MAX)
+        .at("networkConfiguration/awsvpcConfiguration/securityGroups")
 }
 
 /// A network configuration with ECS's default: a task has no public address unless one is asked for (rule 2.5).
@@ -155,10 +161,14 @@ pub fn check_network_mode(
 ) -> Result<(), AwsError> {
     use drydock_proto::ecs::{Compatibility, NetworkMode};
     if launch_type == LaunchType::Fargate && !definition.compatibilities().any(|c| c == Compatibility::Fargate) {
-        return Err(AwsError::invalid_parameter(Aws, "Task definition does not support launch_type FARGATE."));
+        return Err(
+            AwsError::invalid_parameter(Aws, "Task definition does not support launch_type FARGATE.").at("launchType")
+        );
     }
     if launch_type == LaunchType::External && !definition.compatibilities().any(|c| c == Compatibility::External) {
-        return Err(AwsError::invalid_parameter(Aws, "Task definition does not support launch_type EXTERNAL."));
+        return Err(
+            AwsError::invalid_parameter(Aws, "Task definition does not support launch_type EXTERNAL.").at("launchType")
+        );
     }
     if launch_type == LaunchType::ManagedInstances {
         let system = definition.runtime_platform.map(|platform| platform.operating_system_family());
@@ -180,7 +190,8 @@ pub fn check_network_mode(
         (false, true) => Err(AwsError::invalid_parameter(
             Aws,
             "Network Configuration is not valid for the given networkMode of this task definition.",
-        )),
+        )
+        .at("networkConfiguration")),
         _ => Ok(()),
     }
 }
@@ -191,7 +202,8 @@ fn check_is_selectable(launch_type: LaunchType) -> Result<(), AwsError> {
         return Err(AwsError::invalid_parameter(
             Aws,
             "To use Managed Instances, specify a capacityProviderStrategy and omit the launchType.",
-        ));
+        )
+        .at("launchType"));
     }
     Ok(())
 }
@@ -202,7 +214,8 @@ fn check_launch_type(given: bool, strategy: bool) -> Result<(), AwsError> {
         return Err(AwsError::invalid_parameter(
             Aws,
             "Specifying both a launch type and capacity provider strategy is not supported. Remove one and try again.",
-        ));
+        )
+        .at("launchType"));
     }
     Ok(())
 }

@@ -6,6 +6,7 @@ use drydock_proto::ecs::Tag;
 
 use crate::error::AwsError;
 use crate::error::Origin::Aws;
+use crate::field::{At as _, each};
 
 /// Tags of one resource.
 pub const TAGS_MAX: usize = 50;
@@ -20,17 +21,17 @@ pub const VALUE_CHARS_MAX: usize = 256;
 /// `InvalidParameterException`: too many, a key or value out of bounds or with other characters than letters, digits,
 /// spaces and `_.:/=+-@`, a key twice, or the prefix `aws:`, which is AWS's own.
 pub fn check(tags: &[Tag]) -> Result<(), AwsError> {
-    check_count(tags.len())?;
+    check_count(tags.len()).at("tags")?;
     let mut keys = BTreeSet::new();
-    for tag in tags {
+    each("tags", tags, |tag| {
         let key = tag.key.as_deref().unwrap_or_default();
-        check_key(key)?;
-        check_text("value", tag.value.as_deref().unwrap_or_default(), 0, VALUE_CHARS_MAX)?;
+        check_key(key).at("key")?;
+        check_text("value", tag.value.as_deref().unwrap_or_default(), 0, VALUE_CHARS_MAX).at("value")?;
         if !keys.insert(key) {
             return Err(AwsError::invalid_parameter(Aws, format!("Duplicate tag key '{key}'.")));
         }
-    }
-    Ok(())
+        Ok(())
+    })
 }
 
 /// Checks how many tags a resource has.

@@ -27,6 +27,7 @@ use drydock_proto::ecs::{
 
 use crate::error::Origin::{self, Aws, Gap};
 use crate::error::{AwsError, ExceptionName};
+use crate::field::{At as _, each};
 use crate::rules::Rules;
 use crate::{fargate, names, outside, placement, refusals, tags, task_size, wire};
 
@@ -46,6 +47,9 @@ pub const WARNING: &str = "Warning: ";
 
 /// Bytes that an empty list or map takes at least, with the name of its member.
 const GIVEN_EMPTY_BYTES_MIN: usize = 6;
+
+/// Where a remedy puts a field of the task definition itself.
+const BESIDE_FAMILY: &str = "beside `family`";
 
 /// What several checks ask of the request.
 struct Facts<'a> {
@@ -74,7 +78,11 @@ pub fn validate_registration(request: &RegisterTaskDefinitionRequest) -> Result<
     let definition = validate_registration_by(Rules::Recorded, request).map_err(|refused| {
         // AWS has ended these, too.
         let ended = refused.name == ExceptionName::UnsupportedFeature && !request.inference_accelerators.is_empty();
-        if ended { AwsError::client(Aws, "Unsupported field 'inferenceAccelerators'.") } else { refused }
+        if ended {
+            AwsError::client(Aws, "Unsupported field 'inferenceAccelerators'.").at("inferenceAccelerators")
+        } else {
+            refused
+        }
     })?;
     asked::check(request)?;
     Ok(definition)
@@ -95,20 +103,20 @@ pub fn validate_registration_by(
             format!("Actual length: '{bytes}'. Max allowed length is '{BYTES_MAX}' bytes."),
         ));
     }
-    names::check(ExceptionName::Client, "Family", request.family.as_deref().unwrap_or_default())?;
+    names::check(ExceptionName::Client, "Family", request.family.as_deref().unwrap_or_default()).at("family")?;
     tags::check(&request.tags)?;
     placement::check_definition_constraints(&request.placement_constraints)?;
     refusals::check(refusals::REGISTER_TASK_DEFINITION, request)?;
-    outside::check_role(request.task_role_arn.as_deref())?;
-    outside::check_role(request.execution_role_arn.as_deref())?;
+    outside::check_role(request.task_role_arn.as_deref()).at("taskRoleArn")?;
+    outside::check_role(request.execution_role_arn.as_deref()).at("executionRoleArn")?;
     containers::check_list(&request.container_definitions)?;
     let facts = Facts::of(rules, request)?;
-    for container in &request.container_definitions {
+    each_container(&request.container_definitions, |container| {
         containers::check(container, &facts)?;
         ports::check(container, facts.network, rules)?;
         linux::check(container, &facts)?;
-        logging::check(container, rules)?;
-    }
+        logging::check(container, rules)
+    })?;
     ports::check_names(&request.container_definitions, facts.network)?;
     containers::check_sums(&facts)?;
     dependencies::check(&request.container_definitions, facts.network)?;
@@ -116,7 +124,7 @@ pub fn validate_registration_by(
     logging::check_firelens(&request.container_definitions)?;
     check_secrets_role(request)?;
     check_proxy(&facts)?;
-    check_ephemeral_storage(request)?;
+    check_ephemeral_storage(request).at("ephemeralStorage")?;
     let compatibilities = compatibility::check(&facts)?;
     let requires_attributes = attributes::required(&facts);
     let mut definition = defaults::complete(&facts, compatibilities, requires_attributes);
@@ -147,17 +155,24 @@ impl<'a> Facts<'a> {
             None => Ok(None),
             Some(text) => match parse(text).filter(|size| *size > 0) {
                 Some(size) => Ok(Some(size)),
-                None => Err(task_size::invalid(what)),
+                None => Err(task_size::invalid(what).at(what)),
             },
         };
         let cpu = size("cpu", &request.cpu, task_size::parse_cpu)?;
         if !fargate && cpu.is_some_and(|cpu| !EC2_CPU.contains(&cpu)) {
-            return Err(task_size::invalid("cpu"));
+            return Err(task_size::invalid("cpu").at("cpu"));
         }
         let memory_mib = size("memory", &request.memory, task_size::parse_memory)?;
         let windows = fargate::is_windows(os.unwrap_or(OsFamily::Unspecified));
         Ok(Self { request, rules, network, fargate, windows, cpu, memory_mib })
     }
+}
+
+fn each_container<'a>(
+    containers: &'a [ContainerDefinition],
+    check: impl FnMut(&'a ContainerDefinition) -> Result<(), AwsError>,
+) -> Result<(), AwsError> {
+    each("containerDefinitions", containers, check)
 }
 
 /// The error of a container's setting.
@@ -205,25 +220,28 @@ fn has_execution_role(request: &RegisterTaskDefinitionRequest) -> bool {
     request.execution_role_arn.as_deref().is_some_and(|role| !role.is_empty())
 }
 
+/// The refusal of a field that needs an execution role.
+fn needs_role(field: &str, message: impl Into<String>) -> AwsError {
+    AwsError::client(Aws, message).at(field).remedy("executionRoleArn: ecsTaskExecutionRole", BESIDE_FAMILY)
+}
+
 fn check_secrets_role(request: &RegisterTaskDefinitionRequest) -> Result<(), AwsError> {
-    let has_secrets = request.container_definitions.iter().any(|container| !container.secrets.is_empty());
-    if has_secrets && !has_execution_role(request) {
-        return Err(AwsError::client(
-            Aws,
-            "When you are specifying container secrets, you must also specify a value for 'executionRoleArn'.",
-        ));
-    }
-    Ok(())
+    let text = "When you are specifying container secrets, you must also specify a value for 'executionRoleArn'.";
+    each_container(&request.container_definitions, |container| {
+        (container.secrets.is_empty() || has_execution_role(request)).ok_or_else(|| needs_role("secrets", text))
+    })
 }
 
 fn check_proxy(facts: &Facts<'_>) -> Result<(), AwsError> {
     let Some(proxy) = &facts.request.proxy_configuration else { return Ok(()) };
     let name = proxy.container_name.as_deref().unwrap_or_default();
     if !facts.request.container_definitions.iter().any(|container| container.name.as_deref() == Some(name)) {
-        return Err(AwsError::client(Aws, format!("Proxy container [{name}] does not exist.")));
+        return Err(AwsError::client(Aws, format!("Proxy container [{name}] does not exist."))
+            .at("proxyConfiguration/containerName"));
     }
     if facts.network != NetworkMode::Awsvpc {
-        return Err(AwsError::client(Aws, "APPMESH proxy configuration is only supported in networkMode=awsvpc"));
+        return Err(AwsError::client(Aws, "APPMESH proxy configuration is only supported in networkMode=awsvpc")
+            .at("proxyConfiguration"));
     }
     Ok(())
 }
@@ -237,9 +255,11 @@ fn check_ephemeral_storage(request: &RegisterTaskDefinitionRequest) -> Result<()
     let (least, most) = (EPHEMERAL_STORAGE_GIB.start(), EPHEMERAL_STORAGE_GIB.end());
     match storage.size_in_gi_b.unwrap_or_default() {
         size if size < *least => {
-            Err(AwsError::client(Aws, format!("EphemeralStorage size should be at least {least}")))
+            Err(AwsError::client(Aws, format!("EphemeralStorage size should be at least {least}")).at("sizeInGiB"))
         }
-        size if size > *most => Err(AwsError::client(Aws, format!("EphemeralStorage size should be at most {most}"))),
+        size if size > *most => {
+            Err(AwsError::client(Aws, format!("EphemeralStorage size should be at most {most}")).at("sizeInGiB"))
+        }
         _ => Ok(()),
     }
 }

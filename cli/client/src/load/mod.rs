@@ -5,18 +5,16 @@
 //! [`deserialize`]r over the tree. Nothing here talks to a
 //! controller: what fails here has changed nothing.
 
-pub mod blame;
 pub mod complaint;
 pub mod deserialize;
 pub(crate) mod invisible;
-mod lacking;
 pub mod place;
 pub mod request;
 pub mod template;
 
-pub use blame::{Rules, Source};
 pub use complaint::{Complaint, LoadError};
 pub use drydock_yaml::{json, tree, yaml};
+pub use place::{Rules, Source};
 pub use request::{Loaded, Shape, load};
 
 /// Bytes of a file that is still read. AWS takes 64 KiB for a task definition; the API's own limit is 4 MiB a message.

@@ -1,10 +1,42 @@
 //! Where in a file a value stands whose path is known, for faults that are found only when all is read. No IO.
 
-use super::blame::Source;
+use drydock_model::error::AwsError;
+use serde::de::DeserializeOwned;
+
 use super::complaint::{Complaint, LoadError, render};
 use super::tree::{Node, Position, Value};
 
+/// A file as it was read, kept for telling places in it.
+#[derive(Debug)]
+pub struct Source {
+    pub(super) name: String,
+    pub(super) text: String,
+    pub(super) root: Node,
+}
+
+/// The refusal of a request by ECS's rules, which are pure.
+pub type Rules<T> = fn(&T) -> Option<AwsError>;
+
 impl Source {
+    /// A controller's exception at the field that it is about, ready for people. `None` if the file as it stands isn't refused with
+    /// this text, because then the exception is about something else, such as a flag.
+    #[must_use]
+    pub fn blame<T: DeserializeOwned>(&self, exception: &str, text: &str, rules: Rules<T>) -> Option<String> {
+        let AwsError { field, .. } =
+            rules(&super::deserialize::read(&self.root).ok()?).filter(|own| own.message == text)?;
+        let hint = field.remedy().map(str::to_owned);
+        let (mut at, mut path, mut outer) = (None, String::new(), &self.root);
+        let steps: Vec<&str> = field.path().split('/').collect();
+        for (step, (name_at, node)) in steps.iter().zip(self.root.along(&steps)) {
+            path += &if matches!(outer.value, Value::List(_)) { format!("[{step}]") } else { format!(".{step}") };
+            // With a remedy, the field's value isn't what is wrong.
+            (at, outer) = (Some(if hint.is_some() { name_at } else { node.at }), node);
+        }
+        let complaint =
+            Complaint { at, path: path.trim_prefix('.').to_owned(), message: format!("{exception}: {text}"), hint };
+        Some(render(&self.name, &self.text, &[complaint]))
+    }
+
     /// What people call the file.
     #[must_use]
     pub fn name(&self) -> &str {

@@ -8,8 +8,8 @@ use drydock_model::task_definition::effective_protocol;
 use drydock_model::text_file;
 use serde::de::DeserializeOwned;
 
-use super::blame::Source;
 use super::complaint::{Complaint, LoadError, render};
+use super::place::Source;
 use super::tree::{Member, Node, Position, Value};
 use super::{FILE_BYTES_MAX, deserialize, invisible, json, yaml};
 

@@ -92,7 +92,7 @@ pub(crate) async fn run(context: &Context, arguments: Arguments) -> Result<(), F
     if let Some(volume) = volume.of_service(context).await? {
         request.volume_configurations = vec![volume];
     }
-    let rules = |request: &_| rules::create_service(request).err().map(|error| error.message);
+    let rules = |request: &_| rules::create_service(request).err();
     Box::pin(calls::create(context, request, wait)).await.map_err(|failure| placed(failure, source.as_ref(), rules))
 }
 

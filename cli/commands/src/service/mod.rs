@@ -179,7 +179,7 @@ pub async fn run(context: &Context, verb: Verb) -> Result<(), Failure> {
                 request.volume_configurations = Some(ServiceVolumeConfigurationList { items: vec![volume] });
             }
             request.cluster = context.cluster_over(request.cluster);
-            let rules = |request: &_| rules::update_service(request).err().map(|error| error.message);
+            let rules = |request: &_| rules::update_service(request).err();
             update(context, request, wait, "updated").await.map_err(|failure| placed(failure, source.as_ref(), rules))
         }
         Verb::Deploy(arguments) => Box::pin(deploy::run(context, *arguments)).await,

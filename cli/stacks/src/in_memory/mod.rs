@@ -1,6 +1,5 @@
 //! Deploys templates in memory, and examines them and their updates.
 
-mod fields;
 mod rollouts;
 mod transition;
 
@@ -157,15 +156,6 @@ fn deploy_and_examine(
         }
     }
     response.findings.sort_by_key(Finding::verdict);
-    for (wanted, stack) in all.iter().zip(&stacks) {
-        let examine = |template| {
-            let changed = Stack { template, ..stack.clone() };
-            let deployed = Deployed::new(std::slice::from_ref(wanted), &[changed], &scope, outside);
-            deployed.map(|deployed| deployed.examine().findings).unwrap_or_default()
-        };
-        let is_own = |finding: &&mut Finding| finding.resource.as_ref().is_some_and(|one| one.stack == wanted.name);
-        fields::locate(response.findings.iter_mut().filter(is_own), &wanted.body, &wanted.places, &examine);
-    }
 
     let advice = match (guesses_region, guesses_account) {
         (true, true) => " Both are guesses, which --region and --account-id replace.",
@@ -202,6 +192,7 @@ impl Deployed {
                     entry.insert(Environment { deployment, stacks: Vec::new(), files: BTreeMap::new() })
                 }
             };
+            environment.deployment.learn_places(&stack.name, &wanted.places);
             environment.deployment.deploy(stack).map_err(refused)?;
             secrets::learn(environment.deployment.mask.values());
             environment.stacks.push(stack.clone());
@@ -228,7 +219,10 @@ impl Deployed {
         for Environment { deployment, files, .. } in &self.0 {
             let (mut findings, mut services) = deployment.examine();
             let place = |resource: &mut FindingResource| {
-                resource.file = files.get(&resource.stack).cloned().unwrap_or_default()
+                // A finding about a field of a converted stack has the user's own file already.
+                if resource.file.is_empty() {
+                    resource.file = files.get(&resource.stack).cloned().unwrap_or_default();
+                }
             };
             let in_findings =
                 findings.iter_mut().flat_map(|finding| finding.resource.iter_mut().chain(&mut finding.affected));

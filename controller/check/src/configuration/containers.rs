@@ -66,6 +66,7 @@ fn examine_scratch_space(workload: &Workload<'_>, report: &mut Report) {
         let cause = format!("Container {} can't write to any folder, not even to /tmp.", container.name());
         let draft = NOTHING_WRITABLE
             .hint(workload.definition_resource.clone(), cause)
+            .at("containerDefinitions/0/readonlyRootFilesystem")
             .symptom("A program that needs a temporary file fails with \"Read-only file system\".")
             .fix("Mount a volume at /tmp, unless the image declares one or the program writes nothing.");
         report.add(draft.affects(&workload.resource));
@@ -74,7 +75,7 @@ fn examine_scratch_space(workload: &Workload<'_>, report: &mut Report) {
 
 /// Only a hint, because ECS registers such a command, and the task may run without its check.
 fn examine_health_checks(workload: &Workload<'_>, report: &mut Report) {
-    for container in &workload.definition.container_definitions {
+    for (index, container) in workload.definition.container_definitions.iter().enumerate() {
         let Some(first) = container.health_check.as_ref().and_then(|check| check.command.first()) else { continue };
         if matches!(first.as_str(), "CMD" | "CMD-SHELL" | "NONE") || is_placeholder(first) {
             continue;
@@ -83,6 +84,7 @@ fn examine_health_checks(workload: &Workload<'_>, report: &mut Report) {
             format!("The health check of container {} starts with neither CMD nor CMD-SHELL.", container.name());
         let draft = HEALTH_CHECK_FORM
             .hint(workload.definition_resource.clone(), cause)
+            .at(format!("containerDefinitions/{index}/healthCheck/command"))
             .symptom("The command isn't run, so the container's health stays UNKNOWN.")
             .fix("Make CMD or CMD-SHELL the first item of the list, and put the command into the following items.");
         report.add(draft.affects(&workload.resource));
@@ -90,7 +92,7 @@ fn examine_health_checks(workload: &Workload<'_>, report: &mut Report) {
 }
 
 fn examine_s3_files(workload: &Workload<'_>, report: &mut Report) {
-    for volume in &workload.definition.volumes {
+    for (index, volume) in workload.definition.volumes.iter().enumerate() {
         let Some(files) = &volume.s3files_volume_configuration else { continue };
         let has_own_root = !matches!(files.root_directory(), "" | "/") && !is_placeholder(files.root_directory());
         let (mistake, fix) = if workload.task_role().is_none() {
@@ -106,7 +108,8 @@ fn examine_s3_files(workload: &Workload<'_>, report: &mut Report) {
         let cause = format!("The volume {} of S3 Files {mistake}.", volume.name());
         let draft =
             S3_FILES.would_fail(workload.definition_resource.clone(), cause).symptom("No task mounts the volume.");
-        report.add(draft.fix(fix).affects(&workload.resource));
+        report
+            .add(draft.at(format!("volumes/{index}/s3filesVolumeConfiguration")).fix(fix).affects(&workload.resource));
     }
 }
 
@@ -114,12 +117,13 @@ fn examine_exec(workload: &Workload<'_>, report: &mut Report) {
     let containers = &workload.definition.container_definitions;
     // Sidecars are often read-only, and nobody means to enter them.
     let verdict = if containers.iter().all(blocks_exec) { Verdict::WouldFailOnAws } else { Verdict::Hint };
-    for container in containers.iter().filter(|container| blocks_exec(container)) {
+    for (index, container) in containers.iter().enumerate().filter(|(_, container)| blocks_exec(container)) {
         let cause =
             format!("ECS Exec can't start in container {}, whose root file system is read-only.", container.name());
         let draft = EXEC_READ_ONLY
             .found(verdict, workload.definition_resource.clone(), cause)
-            .symptom("ExecuteCommand fails with \"The execute command failed due to an internal error\".")
+            .at(format!("containerDefinitions/{index}/readonlyRootFilesystem"))
+.symptom("ExecuteCommand fails with \"The execute command failed due to an internal error\".")
             .evidence(format!("ECS Exec is enabled for {}.", describe(&workload.resource)))
             .fix("Set readonlyRootFilesystem to false, or mount writable volumes at /var/lib/amazon and /var/log/amazon.");
         report.add(draft.affects(&workload.resource));
@@ -139,7 +143,7 @@ fn blocks_exec(container: &ContainerDefinition) -> bool {
 
 fn examine_ports(workload: &Workload<'_>, report: &mut Report) {
     let first_unprivileged = first_unprivileged_port(&workload.definition);
-    for container in &workload.definition.container_definitions {
+    for (index, container) in workload.definition.container_definitions.iter().enumerate() {
         let user = container.user().split_once(':').map_or(container.user(), |(user, _group)| user);
         if matches!(user, "" | "0" | "root") {
             continue;
@@ -147,7 +151,11 @@ fn examine_ports(workload: &Workload<'_>, report: &mut Report) {
         let ports = container.port_mappings.iter().filter_map(|mapping| u16::try_from(mapping.container_port?).ok());
         for port in ports.filter(|port| *port < first_unprivileged) {
             let evidence = format!("The task definition runs the container as user {user}, and maps port {port}.");
-            report.add(privileged_port(workload, container.name(), port).evidence(evidence));
+            report.add(
+                privileged_port(workload, container.name(), port)
+                    .evidence(evidence)
+                    .at(format!("containerDefinitions/{index}/user")),
+            );
         }
     }
 }

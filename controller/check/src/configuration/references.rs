@@ -78,14 +78,38 @@ pub(super) fn examine(account: &Account<'_>, workload: &Workload<'_>, report: &m
             draft = draft.leads_to(Consequence::BrokenFeature);
         }
         let evidence = format!("Container {} of {} needs it.", need.container, describe(&workload.definition_resource));
-        report.add(draft.evidence(evidence).affects(&workload.resource));
+        let field = field_of(workload, need.container, &need.resource).unwrap_or_default();
+        report.add(draft.at(field).evidence(evidence).affects(&workload.resource));
     }
-    for variable in workload.definition.container_definitions.iter().flat_map(|container| &container.secrets) {
-        if let Some(draft) = references.short_selector(variable).or_else(|| references.json_key(variable.value_from()))
-        {
-            report.add(draft.affects(&workload.resource));
+    for (index, container) in workload.definition.container_definitions.iter().enumerate() {
+        for (item, variable) in container.secrets.iter().enumerate() {
+            if let Some(draft) =
+                references.short_selector(variable).or_else(|| references.json_key(variable.value_from()))
+            {
+                let field = format!("containerDefinitions/{index}/secrets/{item}/valueFrom");
+                report.add(draft.at(field).affects(&workload.resource));
+            }
         }
     }
+}
+
+/// The field of the task definition by which a container names a resource.
+fn field_of(workload: &Workload<'_>, container: &str, resource: &Needed<'_>) -> Option<String> {
+    let containers = &workload.definition.container_definitions;
+    let index = containers.iter().position(|one| one.name() == container)?;
+    let secret = |name: &str| {
+        let item = containers[index].secrets.iter().position(|secret| secret.value_from().starts_with(name))?;
+        Some(format!("secrets/{item}/valueFrom"))
+    };
+    let field = match resource {
+        Needed::Secret { is_login: true, .. } => "repositoryCredentials".to_owned(),
+        Needed::Secret { id, .. } => secret(id)?,
+        Needed::Parameter { reference, .. } => secret(reference)?,
+        Needed::LogGroup { .. } => "logConfiguration/options/awslogs-group".to_owned(),
+        Needed::Image { .. } => "image".to_owned(),
+        _ => return None,
+    };
+    Some(format!("containerDefinitions/{index}/{field}"))
 }
 
 /// Why ECR can't describe an image. `None` if it can, or if the image can't be looked up in this region.

@@ -56,6 +56,7 @@ pub(super) fn examine(account: &Account<'_>, report: &mut Report) -> Result<(), 
             // AWS's reference demands unique aliases, but doesn't say what happens otherwise.
             let draft = DUPLICATE_ALIAS
                 .hint(workload.resource.clone(), format!("The {} offers {alias} too.", describe(owner)))
+                .at("serviceConnectConfiguration")
                 .symptom("ECS may refuse the service, or clients may reach the other one.")
                 .fix("Give each service its own dnsName or port.");
             report.add(draft.affects(owner));
@@ -69,6 +70,7 @@ fn target_groups(workload: &Workload<'_>, revision: &RevisionRow) -> Option<Draf
     (count > TARGET_GROUPS_MAX).then(|| {
         TOO_MANY_GROUPS
             .would_fail(workload.resource.clone(), format!("The service has {count} target groups."))
+            .at("loadBalancers")
             .symptom("ECS refuses the service with \"load balancers can have at most 5 items\".")
             .fix("Let several listener rules share a target group, or split the service.")
     })
@@ -86,7 +88,7 @@ fn role(workload: &Workload<'_>, service: &ServiceRow, revision: &RevisionRow) -
     ];
     let (_, reason) = reasons.into_iter().find(|(applies, _)| *applies)?;
     let draft = ROLE_NOT_ALLOWED
-        .would_fail(workload.resource.clone(), format!("A service with {reason} can't have a role of its own."))
+        .would_fail(workload.resource.clone(), format!("A service with {reason} can't have a role of its own.")).at("role")
         .symptom("ECS refuses the service with \"You cannot specify an IAM role for services that require a service linked role\".");
     Some(draft.fix("Remove the service's role. The task definition's roles stay."))
 }
@@ -104,7 +106,10 @@ fn registry_port(account: &Account<'_>, workload: &Workload<'_>, registry: &Serv
         (false, false) if has_srv_record() => "The service registry has an SRV record, but no port.",
         _ => return None,
     };
-    let draft = REGISTRY_PORT.would_fail(workload.resource.clone(), cause).symptom("ECS refuses the service.");
+    let draft = REGISTRY_PORT
+        .would_fail(workload.resource.clone(), cause)
+        .at("serviceRegistries")
+        .symptom("ECS refuses the service.");
     Some(draft.fix("Give the registry either a port, or a containerName and a containerPort."))
 }
 

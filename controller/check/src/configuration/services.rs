@@ -122,6 +122,7 @@ fn examine_alternates(account: &Account<'_>, workload: &Workload<'_>, service: &
         let cause = format!("No listener rule names the alternate target group {}.", group.target_group_name());
         let draft = DETACHED_ALTERNATE
             .hint(workload.resource.clone(), cause)
+            .at("loadBalancers")
             .symptom("The next deployment is rolled back because of \"invalid networking configuration\".")
             .fix("Add the group to the production listener rule, with a weight of 0.");
         report.add(draft);
@@ -213,7 +214,8 @@ fn examine_percentages(workload: &Workload<'_>, service: &ServiceRow, report: &m
     let needed_maximum = 100 + 100_u32.div_ceil(count);
     let draft = NO_ROOM
         .would_fail(workload.resource.clone(), "A deployment can neither stop an old task nor start a new one.")
-        .symptom("The next deployment hangs with the event \"was unable to stop or start tasks during a deployment\".")
+        .at("deploymentConfiguration/maximumPercent")
+.symptom("The next deployment hangs with the event \"was unable to stop or start tasks during a deployment\".")
         .evidence(format!(
             "With a desired count of {count}, minimumHealthyPercent {minimum} and maximumPercent {maximum} both round to {count}."
         ))

@@ -178,7 +178,7 @@ impl StackRun<'_> {
             let named = self.named(&planned.logical_id, &planned.r#type);
             let fix = gaps::fix_for(&planned.r#type, refusal.origin.as_ref());
             let message = self.deployment.mask.hide(&refusal.message);
-            self.refuse_with_fix(named, blame, &message, fix);
+            self.refuse_with_fix(named, refusal.field.path(), blame, &message, fix);
         }
         if refused.is_empty() {
             return self.lacks(planned, None, &first.message);
@@ -337,7 +337,7 @@ impl StackRun<'_> {
             // AWS converts more texts to numbers and booleans than Drydock does, and older types take a single item for a list.
             _ => (Blame::Drydock, mismatch),
         };
-        self.refuse(self.named(&planned.logical_id, &planned.r#type), blame, &message);
+        self.refuse_at(self.named(&planned.logical_id, &planned.r#type), &misfit.path.join("/"), blame, &message);
     }
 
     /// Marks the resources that this one would have changed.

@@ -153,25 +153,31 @@ impl StackRun<'_> {
     }
 
     pub(super) fn refuse(&mut self, resource: FindingResource, blame: Blame, message: &str) {
+        self.refuse_at(resource, "", blame, message);
+    }
+
+    /// Like [`Self::refuse`], with the path of the property that is the cause.
+    pub(super) fn refuse_at(&mut self, resource: FindingResource, field: &str, blame: Blame, message: &str) {
         let is_guessed = !self.nesting.guesses.is_empty() || self.gaps.guessed.contains_key(&resource.logical_id);
         let blame = if is_guessed && blame == Blame::Template { Blame::Unknown } else { blame };
-        self.refuse_with_fix(resource, blame, message, None);
+        self.refuse_with_fix(resource, field, blame, message, None);
     }
 
     /// Unlike [`Self::refuse`], this takes the blame as it is.
     pub(super) fn refuse_with_fix(
         &mut self,
         resource: FindingResource,
+        field: &str,
         blame: Blame,
         message: &str,
         fix: Option<&str>,
     ) {
         self.record.refusals.insert(resource.logical_id.clone(), (blame, message.to_owned()));
         if blame == Blame::Quota {
-            self.deployment.report.add(gaps::above_quota(resource.clone()));
+            self.deployment.report.add(gaps::above_quota(resource.clone()).at(field));
         }
         let draft = gaps::refused(&self.itself(), resource, blame, message, fix);
-        self.deployment.report.add(draft);
+        self.deployment.report.add(draft.at(field));
     }
 
     fn report_mistakes(&mut self, template: &Template<'_>) {

@@ -145,7 +145,7 @@ fn finding(resource: FindingResource, breach: &Breach) -> Draft {
         None => format!("Compare it with AWS's reference for {}.", resource.resource_type),
     };
     let quotation = given.as_ref().map(|given| format!(", but the template has {given:?}")).unwrap_or_default();
-    match kind {
+    let draft = match kind {
         Kind::Refused => INVALID
             .would_fail(resource, format!("AWS requires that {demand}{quotation}."))
             .symptom("The stack can't be created.")
@@ -162,5 +162,6 @@ fn finding(resource: FindingResource, breach: &Breach) -> Draft {
             .not_checked(resource, format!("{value} is either wrong or newer than Drydock."))
             .evidence(format!("In Drydock's copy of AWS's schemas, {demand}."))
             .fix(fix),
-    }
+    };
+    draft.at(path.replace('.', "/"))
 }

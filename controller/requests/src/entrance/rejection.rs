@@ -28,7 +28,8 @@ impl From<Rejection> for AwsError {
         if member.is_empty() {
             error
         } else {
-            Self::new(error.origin, error.name, format!("{member:.200}: {}", error.message))
+            let path = member.replace(['.', '['], "/").replace(']', "");
+            Self::new(error.origin, error.name, format!("{member:.200}: {}", error.message)).at(path)
         }
     }
 }

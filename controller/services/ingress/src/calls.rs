@@ -45,7 +45,7 @@ pub(crate) const WAF: Callee = Callee::new("wafv2");
 /// A write that has failed.
 pub(crate) struct CallError {
     /// The write's action in IAM.
-    pub(crate) action: String,
+    pub(crate) action: Box<str>,
     pub(crate) cause: Fail,
 }
 
@@ -90,7 +90,7 @@ impl Callee {
     }
 
     fn error(self, operation: &str, cause: Fail) -> CallError {
-        CallError { action: format!("{}:{operation}", self.iam_prefix), cause }
+        CallError { action: format!("{}:{operation}", self.iam_prefix).into(), cause }
     }
 
     /// Serde's messages are left out, because they can differ between releases and must not become the result of an entry.

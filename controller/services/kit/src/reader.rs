@@ -21,7 +21,7 @@ const PAGE_TOKENS: [(&str, &str); 6] = [
 #[derive(Debug, Clone)]
 pub enum Unreadable {
     /// The operation was refused, for example because the resource doesn't exist.
-    Refused(String, AwsError),
+    Refused(Box<str>, AwsError),
     /// The response doesn't have the expected shape.
     Malformed(String, String),
 }

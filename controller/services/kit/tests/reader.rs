@@ -39,7 +39,7 @@ fn a_failed_read_names_its_operation() {
     assert!(malformed.to_string().starts_with("The response of jobs:List can't be read"), "{malformed}");
     assert!(!malformed.is("NoSuchJob"));
 
-    let refusal = Unreadable::Refused("jobs:List".to_owned(), refused(Origin::Aws, "NoSuchJob", "There is no job."));
+    let refusal = Unreadable::Refused("jobs:List".into(), refused(Origin::Aws, "NoSuchJob", "There is no job."));
     let error = with_reader(|_| Err(refusal.clone()), numbers).unwrap_err();
     assert!(error.is("NoSuchJob") && !error.is("NoSuchQueue"));
     assert!(error.to_string().starts_with("jobs:List was refused"), "{error}");

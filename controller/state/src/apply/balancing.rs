@@ -8,6 +8,7 @@ use drydock_model::arn::short_name;
 use drydock_model::error::AwsError;
 use drydock_model::error::Origin::{self, Aws};
 use drydock_model::error::Premise;
+use drydock_model::field::{At as _, each};
 use drydock_model::status::{DesiredStatus, TaskStatus};
 use drydock_proto::ecs;
 use drydock_proto::edge::Drained;
@@ -48,7 +49,7 @@ impl Apply<'_> {
             // What members of the first release answer, who apply this entry, too.
             return Err(AwsError::unsupported("loadBalancers isn't supported: there are no load balancers yet."));
         }
-        balancers.iter().try_for_each(|balancer| self.check_load_balancer(balancer, definition))
+        each("loadBalancers", balancers, |balancer| self.check_load_balancer(balancer, definition))
     }
 
     fn check_load_balancer(
@@ -65,13 +66,13 @@ impl Apply<'_> {
                 _ => "Unable to assume role and validate the specified targetGroupArn. Please verify that the ECS service role \
                       being passed has the proper permissions."
                     .to_owned(),
-            });
+            }).at("targetGroupArn");
         };
         let alone = |arn: &str| {
             format!("The target group with targetGroupArn {arn} does not have an associated load balancer.")
         };
         if load_balancer_of(self.state, self.scope, &group).is_none() {
-            return refused(Origin::Given(Premise::Resource(arn.into())), alone(arn));
+            return refused(Origin::Given(Premise::Resource(arn.into())), alone(arn)).at("targetGroupArn");
         }
         if let Some(advanced) = &balancer.advanced_configuration {
             let other = advanced.alternate_target_group_arn();
@@ -94,11 +95,13 @@ impl Apply<'_> {
             return refused(Aws, "Container Name can not be blank.".to_owned());
         }
         let Some(container) = definition.container_definitions.iter().find(|container| container.name() == name) else {
-            return refused(Aws, format!("The container {name} does not exist in the task definition."));
+            return refused(Aws, format!("The container {name} does not exist in the task definition."))
+                .at("containerName");
         };
         let port = balancer.container_port();
         if container.port_mappings.iter().all(|mapping| mapping.container_port() != port) {
-            return refused(Aws, format!("The container {name} did not have a container port {port} defined."));
+            return refused(Aws, format!("The container {name} did not have a container port {port} defined."))
+                .at("containerPort");
         }
         let is_dynamic = |mapping: &ecs::PortMapping| mapping.container_port() == port && mapping.host_port() == 0;
         let has_dynamic_port =
@@ -126,7 +129,7 @@ impl Apply<'_> {
                     "The provided target group {arn} has target type {kind}, which is incompatible with the {mode} network mode \
                      specified in the task definition."
                 ),
-            );
+            ).at("targetGroupArn");
         }
         Ok(())
     }

@@ -31,22 +31,6 @@ pub enum EcsRefusal {
     ExecDisabled,
     /// The cluster has no container instances.
     NoInstances,
-    /// Secrets need an execution role.
-    SecretsNeedRole,
-    /// A registry's credentials need an execution role.
-    CredentialsNeedRole,
-    /// A feature needs an execution role on Fargate.
-    FargateNeedsRole,
-    /// Fargate needs the network mode `awsvpc`.
-    FargateNeedsAwsvpc,
-    /// Fargate needs the task's `cpu`.
-    FargateNeedsCpu,
-    /// Fargate needs the task's `memory`.
-    FargateNeedsMemory,
-    /// A container that must become healthy has no health check.
-    DependencyWithoutCheck,
-    /// A container that must exit is essential.
-    EssentialDependency,
 }
 
 impl EcsRefusal {
@@ -68,14 +52,6 @@ impl EcsRefusal {
         ("instanceId length should be", Self::ShortInstanceId),
         ("The execute command failed because execute command was not enabled", Self::ExecDisabled),
         ("No Container Instances", Self::NoInstances),
-        ("When you are specifying container secrets", Self::SecretsNeedRole),
-        ("Private repository authentication requires that the task definition specify", Self::CredentialsNeedRole),
-        ("Fargate requires task definition to have execution role", Self::FargateNeedsRole),
-        ("Fargate only supports network mode", Self::FargateNeedsAwsvpc),
-        ("Fargate requires that 'cpu'", Self::FargateNeedsCpu),
-        ("Fargate requires that 'memory'", Self::FargateNeedsMemory),
-        ("A dependency container with HEALTHY condition", Self::DependencyWithoutCheck),
-        ("A dependency container with SUCCESS or COMPLETE condition", Self::EssentialDependency),
     ];
 
     /// The kind of an exception's message.

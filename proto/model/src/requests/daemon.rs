@@ -25,20 +25,22 @@ pub fn check_daemon(request: &CreateServiceRequest) -> Result<(), AwsError> {
         return Err(AwsError::invalid_parameter(
             Aws,
             "The daemon scheduling strategy does not support the FARGATE launch type. Change the launch type and try again",
-        ));
+        ).at("schedulingStrategy"));
     }
     let controller = request.deployment_controller.as_ref().map(|controller| controller.r#type());
     if matches!(controller, Some(DeploymentControllerType::CodeDeploy | DeploymentControllerType::External)) {
         return Err(AwsError::invalid_parameter(
             Aws,
             "The daemon scheduling strategy does not support the CODE_DEPLOY and EXTERNAL deployment controllers.",
-        ));
+        )
+        .at("deploymentController"));
     }
     if !request.volume_configurations.is_empty() {
         return Err(AwsError::invalid_parameter(
             Aws,
             "The daemon scheduling strategy does not support volume configurations.",
-        ));
+        )
+        .at("volumeConfigurations"));
     }
     no_count(request.desired_count)?;
     no_strategy(!request.placement_strategy.is_empty())?;
@@ -65,7 +67,8 @@ pub fn check_configuration(configuration: Option<&DeploymentConfiguration>) -> R
             Aws,
             "The daemon scheduling strategy does not support values above 100 for maximumPercent on a deployment \
              configuration. Change the maximumPercent value to 100, and try again",
-        ));
+        )
+        .at("deploymentConfiguration/maximumPercent"));
     }
     let minimum = configuration.and_then(|given| given.minimum_healthy_percent).unwrap_or(MINIMUM_HEALTHY_PERCENT);
     check_percents(minimum, maximum)
@@ -78,7 +81,8 @@ fn no_count(desired: Option<i32>) -> Result<(), AwsError> {
             Aws,
             "The daemon scheduling strategy does not support a desired count for services. Remove the desired count \
              value and try again",
-        )),
+        )
+        .at("desiredCount")),
     }
 }
 
@@ -88,7 +92,8 @@ fn no_strategy(given: bool) -> Result<(), AwsError> {
             Aws,
             "The daemon scheduling strategy does not support placement strategies. Remove the placement strategy and \
              try again",
-        ));
+        )
+        .at("placementStrategy"));
     }
     Ok(())
 }

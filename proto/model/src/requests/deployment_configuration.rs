@@ -9,6 +9,7 @@ use drydock_proto::ecs::{
 use crate::deployment::{BAKE_MINUTES_MAX, CANARY_MIN, HOOK_TIMEOUT_MINUTES_MAX, STEP_MIN, percent, strategy, tenths};
 use crate::error::AwsError;
 use crate::error::Origin::{Aws, Gap};
+use crate::field::{At as _, each};
 use crate::functions::function;
 
 /// Hooks of a service.
@@ -55,24 +56,24 @@ pub fn check_bake_time(given: Option<&DeploymentConfiguration>) -> Result<(), Aw
 pub fn check_given(given: &DeploymentConfiguration) -> Result<(), AwsError> {
     check_minutes("bakeTimeInMinutes", given.bake_time_in_minutes)?;
     if let Some(breaker) = &given.deployment_circuit_breaker {
-        check_breaker(breaker)?;
+        check_breaker(breaker).at("deploymentCircuitBreaker/thresholdConfiguration")?;
     }
     if let Some(linear) = &given.linear_configuration {
-        check_percent("stepPercent", linear.step_percent, STEP_MIN)?;
-        check_minutes("stepBakeTimeInMinutes", linear.step_bake_time_in_minutes)?;
+        check_percent("stepPercent", linear.step_percent, STEP_MIN).at("linearConfiguration")?;
+        check_minutes("stepBakeTimeInMinutes", linear.step_bake_time_in_minutes).at("linearConfiguration")?;
     }
     if let Some(canary) = &given.canary_configuration {
-        check_percent("canaryPercent", canary.canary_percent, CANARY_MIN)?;
-        check_minutes("canaryBakeTimeInMinutes", canary.canary_bake_time_in_minutes)?;
+        check_percent("canaryPercent", canary.canary_percent, CANARY_MIN).at("canaryConfiguration")?;
+        check_minutes("canaryBakeTimeInMinutes", canary.canary_bake_time_in_minutes).at("canaryConfiguration")?;
     }
     if let Some(criteria) = &given.early_success_criteria {
-        check_criteria(criteria)?;
+        check_criteria(criteria).at("earlySuccessCriteria")?;
     }
     let hooks = given.lifecycle_hooks.as_ref().map_or(&[][..], |list| &list.items);
     if hooks.len() > HOOKS_MAX {
-        return unsupported(format!("lifecycleHooks cannot have more than {HOOKS_MAX} elements."));
+        return unsupported(format!("lifecycleHooks cannot have more than {HOOKS_MAX} elements.")).at("lifecycleHooks");
     }
-    hooks.iter().try_for_each(check_hook)
+    each("lifecycleHooks", hooks, check_hook)
 }
 
 /// The whole as it takes effect: what a strategy, a scheduling strategy and a controller allow.
@@ -85,29 +86,37 @@ pub fn check_whole(whole: &DeploymentConfiguration, service: Deployed) -> Result
     let name = strategy.as_str_name().trim_start_matches("DEPLOYMENT_STRATEGY_");
     let enabled = |breaker: &DeploymentCircuitBreaker| breaker.enable == Some(true);
     if !rolling && !service.by_ecs {
-        return refuse(format!("The {name} deployment strategy is only supported with the ECS deployment controller."));
+        return refuse(format!("The {name} deployment strategy is only supported with the ECS deployment controller."))
+            .at("strategy");
     }
     if !rolling && service.daemon {
-        return unsupported(format!("The {name} deployment strategy is not supported for services of type DAEMON."));
+        return unsupported(format!("The {name} deployment strategy is not supported for services of type DAEMON."))
+            .at("strategy");
     }
     if whole.deployment_circuit_breaker.as_ref().is_some_and(enabled) && !service.by_ecs {
-        return refuse("The deployment circuit breaker can only be used with the ECS deployment controller.");
+        return refuse("The deployment circuit breaker can only be used with the ECS deployment controller.")
+            .at("deploymentCircuitBreaker");
     }
     if whole.linear_configuration.is_some() && strategy != DeploymentStrategy::Linear {
-        return refuse("linearConfiguration is only valid when the deployment strategy is LINEAR.");
+        return refuse("linearConfiguration is only valid when the deployment strategy is LINEAR.")
+            .at("linearConfiguration");
     }
     if whole.canary_configuration.is_some() && strategy != DeploymentStrategy::Canary {
-        return refuse("canaryConfiguration is only valid when the deployment strategy is CANARY.");
+        return refuse("canaryConfiguration is only valid when the deployment strategy is CANARY.")
+            .at("canaryConfiguration");
     }
     if rolling && whole.lifecycle_hooks.as_ref().is_some_and(|list| !list.items.is_empty()) {
-        return unsupported("lifecycleHooks are not valid when the deployment strategy is ROLLING.");
+        return unsupported("lifecycleHooks are not valid when the deployment strategy is ROLLING.")
+            .at("lifecycleHooks");
     }
     match whole.early_success_criteria.as_ref().filter(|criteria| criteria.enable == Some(true)) {
         Some(_) if !(rolling && service.by_ecs) => {
             refuse("earlySuccessCriteria can only be used with the ROLLING deployment strategy.")
+                .at("earlySuccessCriteria")
         }
         Some(criteria) if criteria.healthy_percent < whole.minimum_healthy_percent => {
             refuse("The healthyPercent of earlySuccessCriteria must be greater than or equal to minimumHealthyPercent.")
+                .at("earlySuccessCriteria/healthyPercent")
         }
         _ => Ok(()),
     }
@@ -136,7 +145,7 @@ pub fn check_no_idle_bake_time(whole: &DeploymentConfiguration) -> Result<(), Aw
 fn check_minutes(name: &str, minutes: Option<i32>) -> Result<(), AwsError> {
     match minutes {
         Some(minutes) if !u32::try_from(minutes).is_ok_and(|minutes| minutes <= BAKE_MINUTES_MAX) => {
-            refuse(format!("{name} must be between 0 and {BAKE_MINUTES_MAX}."))
+            refuse(format!("{name} must be between 0 and {BAKE_MINUTES_MAX}.")).at(name)
         }
         _ => Ok(()),
     }
@@ -145,7 +154,7 @@ fn check_minutes(name: &str, minutes: Option<i32>) -> Result<(), AwsError> {
 fn check_percent(name: &str, given: Option<f64>, min: u32) -> Result<(), AwsError> {
     match given {
         Some(given) if tenths(given).is_none_or(|tenths| tenths < min) => {
-            refuse(format!("{name} must be a multiple of 0.1 from {:?} to 100.0.", percent(min)))
+            refuse(format!("{name} must be a multiple of 0.1 from {:?} to 100.0.", percent(min))).at(name)
         }
         _ => Ok(()),
     }
@@ -195,6 +204,7 @@ fn check_hook(hook: &DeploymentLifecycleHook) -> Result<(), AwsError> {
     match minutes {
         Some(minutes) if !in_range(minutes) => {
             refuse(format!("timeoutInMinutes must be between 1 and {HOOK_TIMEOUT_MINUTES_MAX}."))
+                .at("timeoutConfiguration/timeoutInMinutes")
         }
         _ => Ok(()),
     }
@@ -204,7 +214,7 @@ fn check_function_hook(hook: &DeploymentLifecycleHook) -> Result<(), AwsError> {
     let Some(target) = &hook.hook_target_arn else {
         return refuse("hookTargetArn is required for an AWS_LAMBDA hook.");
     };
-    function(target)?;
+    function(target).at("hookTargetArn")?;
     let details = hook.hook_details.as_ref().map_or("{}", |details| &details.json);
     if details.len() > HOOK_DETAILS_BYTES_MAX {
         return unsupported(format!("hookDetails can have at most {HOOK_DETAILS_BYTES_MAX} bytes."));

@@ -15,6 +15,7 @@ use super::{check_client_token, check_launch_type, check_network, listed, page, 
 use crate::arn::{EcsArn, Resource, short_name};
 use crate::error::Origin::{self, Aws, Gap};
 use crate::error::{AwsError, ExceptionName};
+use crate::field::At as _;
 use crate::pagination::{Page, invalid_token};
 use crate::{capacity, fargate, names, placement, refusals, tags};
 
@@ -91,7 +92,7 @@ pub fn no_desired_count() -> AwsError {
 /// `InvalidParameterException`, `PlatformUnknownException`, `UnsupportedFeatureException`.
 pub fn create_service(request: &CreateServiceRequest) -> Result<(), AwsError> {
     well_formed(request)?;
-    check_name(request.service_name.as_deref().unwrap_or_default())?;
+    check_name(request.service_name.as_deref().unwrap_or_default()).at("serviceName")?;
     let external = task_sets::is_external(request.deployment_controller.as_ref());
     check_launch_type(request.launch_type.is_some(), !request.capacity_provider_strategy.is_empty())?;
     let is_daemon = request.scheduling_strategy() == SchedulingStrategy::Daemon;
@@ -104,14 +105,14 @@ pub fn create_service(request: &CreateServiceRequest) -> Result<(), AwsError> {
     if task_sets::is_code_deploy(request.deployment_controller.as_ref()) {
         task_sets::create_code_deploy_service(request)?;
     }
-    capacity::check_strategy(&request.capacity_provider_strategy)?;
+    capacity::check_strategy(&request.capacity_provider_strategy).at("capacityProviderStrategy")?;
     if request.role.is_some() && request.load_balancers.is_empty() {
         let text = "IAM roles are only valid for services configured to use load balancers.";
-        return Err(AwsError::invalid_parameter(Aws, text));
+        return Err(AwsError::invalid_parameter(Aws, text).at("role"));
     }
     super::check_is_selectable(request.launch_type())?;
     refusals::check(refusals::CREATE_SERVICE, request)?;
-    check_monitoring(request.monitoring.as_ref())?;
+    check_monitoring(request.monitoring.as_ref()).at("monitoring")?;
     if !external {
         required("taskDefinition", &request.task_definition)?;
     }
@@ -126,7 +127,7 @@ pub fn create_service(request: &CreateServiceRequest) -> Result<(), AwsError> {
     tags::check(&request.tags)?;
     check_deployment(request.deployment_configuration.as_ref(), is_daemon)?;
     // Without a launch type it is the strategy's, or the cluster's: the state checks it then.
-    fargate::check_platform_version(request.launch_type(), request.platform_version.as_deref())
+    fargate::check_platform_version(request.launch_type(), request.platform_version.as_deref()).at("platformVersion")
 }
 
 fn check_monitoring(given: Option<&drydock_proto::ecs::MonitoringConfiguration>) -> Result<(), AwsError> {
@@ -158,9 +159,10 @@ fn check_name(name: &str) -> Result<(), AwsError> {
 pub fn update_service(request: &UpdateServiceRequest) -> Result<(), AwsError> {
     well_formed(request)?;
     identifiers::check(Kind::Service, request.cluster.as_deref(), required("service", &request.service)?)?;
-    capacity::check_strategy(request.capacity_provider_strategy.as_ref().map_or(&[][..], |list| &list.items))?;
+    capacity::check_strategy(request.capacity_provider_strategy.as_ref().map_or(&[][..], |list| &list.items))
+        .at("capacityProviderStrategy")?;
     refusals::check(refusals::UPDATE_SERVICE, request)?;
-    check_monitoring(request.monitoring.as_ref())?;
+    check_monitoring(request.monitoring.as_ref()).at("monitoring")?;
     check_counts(request.desired_count, request.health_check_grace_period_seconds)?;
     check_network(request.network_configuration.as_ref())?;
     placement::check_constraints(request.placement_constraints.as_ref().map_or(&[][..], |list| &list.items), 0)?;
@@ -171,7 +173,7 @@ pub fn update_service(request: &UpdateServiceRequest) -> Result<(), AwsError> {
     // The other percentage may be the service's own: the state checks the pair by check_percents.
     check_bounds(request.deployment_configuration.as_ref())?;
     // The launch type is the service's own.
-    fargate::check_platform_version(LaunchType::Unspecified, request.platform_version.as_deref())
+    fargate::check_platform_version(LaunchType::Unspecified, request.platform_version.as_deref()).at("platformVersion")
 }
 
 /// DeleteService.
@@ -267,31 +269,26 @@ pub fn describe_service_revisions(request: &DescribeServiceRevisionsRequest) -> 
 /// # Errors
 /// `InvalidParameterException`: out of bounds, or both 100, with which nothing could ever be replaced.
 pub fn check_percents(minimum_healthy: i32, maximum: i32) -> Result<(), AwsError> {
-    if minimum_healthy < 0 {
-        return Err(AwsError::invalid_parameter(Aws, "minimumHealthyPercent must be at least 0"));
-    }
-    if minimum_healthy > 100 {
-        return Err(AwsError::invalid_parameter(Aws, "minimumHealthyPercent must be at most 100"));
-    }
-    if maximum < 100 {
-        return Err(AwsError::invalid_parameter(Aws, "maximumPercent must be at least 100"));
-    }
-    if minimum_healthy == 100 && maximum == 100 {
-        return Err(AwsError::invalid_parameter(
-            Aws,
+    let (field, text) = match (minimum_healthy, maximum) {
+        (..0, _) => ("minimumHealthyPercent", "minimumHealthyPercent must be at least 0"),
+        (101.., _) => ("minimumHealthyPercent", "minimumHealthyPercent must be at most 100"),
+        (_, ..100) => ("maximumPercent", "maximumPercent must be at least 100"),
+        (100, 100) => (
+            "maximumPercent",
             "Both maximumPercent and minimumHealthyPercent cannot be 100 as this will block deployments.",
-        ));
-    }
-    Ok(())
+        ),
+        _ => return Ok(()),
+    };
+    Err(AwsError::invalid_parameter(Aws, text).at(field).at("deploymentConfiguration"))
 }
 
 fn check_deployment(configuration: Option<&DeploymentConfiguration>, daemon: bool) -> Result<(), AwsError> {
     if let Some(given) = configuration {
-        check_given(given)?;
+        check_given(given).at("deploymentConfiguration")?;
         let minimum = if daemon { daemon::MINIMUM_HEALTHY_PERCENT } else { MINIMUM_HEALTHY_PERCENT };
         let minimum_healthy_percent = given.minimum_healthy_percent.or(Some(minimum));
         let whole = DeploymentConfiguration { minimum_healthy_percent, ..given.clone() };
-        check_whole(&whole, Deployed { daemon, by_ecs: true })?;
+        check_whole(&whole, Deployed { daemon, by_ecs: true }).at("deploymentConfiguration")?;
     }
     if daemon {
         // Their bounds are in check_daemon.
@@ -305,7 +302,7 @@ fn check_deployment(configuration: Option<&DeploymentConfiguration>, daemon: boo
 /// Each percentage by itself.
 fn check_bounds(configuration: Option<&DeploymentConfiguration>) -> Result<(), AwsError> {
     let Some(given) = configuration else { return Ok(()) };
-    check_given(given)?;
+    check_given(given).at("deploymentConfiguration")?;
     check_percents(given.minimum_healthy_percent.unwrap_or(0), MAXIMUM_PERCENT)?;
     check_percents(0, given.maximum_percent.unwrap_or(MAXIMUM_PERCENT))?;
     match (given.minimum_healthy_percent, given.maximum_percent) {
@@ -317,16 +314,18 @@ fn check_bounds(configuration: Option<&DeploymentConfiguration>) -> Result<(), A
 fn check_counts(desired: Option<i32>, grace_seconds: Option<i32>) -> Result<(), AwsError> {
     // Each text tells the bound that was broken alone.
     if desired.is_some_and(|desired| desired < 0) {
-        return Err(AwsError::invalid_parameter(Aws, "Task count can not be lesser than 0"));
+        return Err(AwsError::invalid_parameter(Aws, "Task count can not be lesser than 0").at("desiredCount"));
     }
     if desired.is_some_and(|desired| desired > DESIRED_COUNT_MAX) {
         return Err(AwsError::invalid_parameter(
             Origin::Quota,
             format!("Task count can not be greater than {DESIRED_COUNT_MAX}"),
-        ));
+        )
+        .at("desiredCount"));
     }
     if grace_seconds.is_some_and(|seconds| seconds < 0) {
-        return Err(AwsError::invalid_parameter(Aws, "healthCheckGracePeriodSeconds must not be negative."));
+        return Err(AwsError::invalid_parameter(Aws, "healthCheckGracePeriodSeconds must not be negative.")
+            .at("healthCheckGracePeriodSeconds"));
     }
     Ok(())
 }

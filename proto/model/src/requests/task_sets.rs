@@ -11,6 +11,7 @@ use super::{check_client_token, check_launch_type, check_network, required, well
 use crate::arn::{EcsArn, Resource};
 use crate::error::AwsError;
 use crate::error::Origin::{Aws, Gap};
+use crate::field::At as _;
 use crate::rules::Rules;
 use crate::scale::Percent;
 use crate::{fargate, refusals, tags};
@@ -51,7 +52,7 @@ pub fn create_task_set(request: &CreateTaskSetRequest) -> Result<(), AwsError> {
     check_scale(request.scale.as_ref())?;
     check_client_token(request.client_token.as_deref(), CLIENT_TOKEN_CHARS_MAX)?;
     tags::check(&request.tags)?;
-    fargate::check_platform_version(request.launch_type(), request.platform_version.as_deref())
+    fargate::check_platform_version(request.launch_type(), request.platform_version.as_deref()).at("platformVersion")
 }
 
 /// UpdateTaskSet.
@@ -112,7 +113,7 @@ pub fn task_set_id(text: &str) -> Result<(u64, Option<EcsArn>), AwsError> {
 }
 
 fn check_scale(scale: Option<&Scale>) -> Result<(), AwsError> {
-    Percent::of_request(scale).map(drop)
+    Percent::of_request(scale).map(drop).at("scale")
 }
 
 /// CreateService with an EXTERNAL controller: what its task sets say must be blank here, and what only ECS's own
@@ -133,7 +134,8 @@ pub fn create_external_service(request: &CreateServiceRequest) -> Result<(), Aws
     if let Some((member, _)) = of_task_sets.iter().find(|(_, given)| *given) {
         let is_list = matches!(*member, "LoadBalancers" | "ServiceRegistries" | "CapacityProviderStrategy");
         let must = if is_list { "empty or null" } else { "blank" };
-        return Err(AwsError::invalid_parameter(Aws, format!("{member} must be {must}.")));
+        let field = member[..1].to_ascii_lowercase() + &member[1..];
+        return Err(AwsError::invalid_parameter(Aws, format!("{member} must be {must}.")).at(field));
     }
     check_own_deployments(request, "EXTERNAL")
 }
@@ -148,11 +150,11 @@ pub fn create_code_deploy_service(request: &CreateServiceRequest) -> Result<(), 
         [one] if one.advanced_configuration.is_none() => return check_own_deployments(request, "CODE_DEPLOY"),
         [_] => {
             let text = "advancedConfiguration can't be used with the CODE_DEPLOY deployment controller.";
-            return Err(AwsError::invalid_parameter(Gap, text));
+            return Err(AwsError::invalid_parameter(Gap, text).at("loadBalancers/0/advancedConfiguration"));
         }
         _ => "Services with a CODE_DEPLOY deployment controller must have exactly one load balancer.",
     };
-    Err(AwsError::invalid_parameter(Aws, text))
+    Err(AwsError::invalid_parameter(Aws, text).at("loadBalancers"))
 }
 
 /// Refuses what only ECS's own deployments have.
@@ -163,6 +165,7 @@ fn check_own_deployments(request: &CreateServiceRequest, controller: &str) -> Re
             origin,
             format!("{what} can't be used with the {controller} deployment controller."),
         )
+        .at("deploymentController")
     };
     let of_deployments = request.deployment_configuration.as_ref().and_then(of_ecs_deployments);
     if let Some(what) = has_service_connect.then_some("Service Connect").or(of_deployments) {

@@ -5,9 +5,10 @@ use drydock_proto::ecs::{
     RegisterTaskDefinitionRequest, Secret, TransportProtocol,
 };
 
-use super::{compatibility, has_execution_role, ports};
+use super::{compatibility, each_container, has_execution_role, needs_role, ports};
 use crate::error::AwsError;
 use crate::error::Origin::Aws;
+use crate::field::{At as _, each};
 use crate::{fargate, registry, task_size};
 
 /// Characters of a parameter's name, as a secret names it.
@@ -27,16 +28,18 @@ pub(super) fn check(request: &RegisterTaskDefinitionRequest) -> Result<(), AwsEr
     match request.network_mode() {
         NetworkMode::Unspecified | NetworkMode::Bridge => ports::check_host_ports(containers)?,
         NetworkMode::Awsvpc => {
-            containers.iter().try_for_each(check_networking)?;
+            each_container(containers, check_networking)?;
             check_shared_ports(containers)?;
         }
         _ => {}
     }
     check_registry_logins(request)?;
-    for container in containers {
-        let of_log = container.log_configuration.iter().flat_map(|log| &log.secret_options);
-        container.secrets.iter().chain(of_log).try_for_each(check_value_from)?;
-    }
+    each_container(containers, |container| {
+        let of_log = container.log_configuration.as_ref().map_or(&[][..], |log| &log.secret_options);
+        let check = |secret| check_value_from(secret).at("valueFrom");
+        each("secrets", &container.secrets, check)?;
+        each("logConfiguration/secretOptions", of_log, check)
+    })?;
     check_proxy(request)?;
     check_volumes(request)?;
     check_architecture(request)
@@ -46,7 +49,7 @@ pub(super) fn check(request: &RegisterTaskDefinitionRequest) -> Result<(), AwsEr
 pub(super) fn check_networking(container: &ContainerDefinition) -> Result<(), AwsError> {
     if container.disable_networking == Some(true) {
         let text = "Disable Networking is not supported on container when networkMode=awsvpc.";
-        return Err(AwsError::client(Aws, text));
+        return Err(AwsError::client(Aws, text).at("disableNetworking"));
     }
     Ok(())
 }
@@ -58,40 +61,38 @@ pub(super) fn taken_twice(mapping: &PortMapping, port: u16) -> AwsError {
         Aws,
         format!("{protocol} container port '{port}' is used multiple times in task when networkMode=awsvpc."),
     )
+    .at("containerPort")
 }
 
 /// The containers of a task with one network interface have its ports together.
 fn check_shared_ports(containers: &[ContainerDefinition]) -> Result<(), AwsError> {
     let mut taken: Vec<(bool, u16, u16)> = Vec::new();
-    for mapping in containers.iter().flat_map(|container| &container.port_mappings) {
+    ports::each_mapping(containers, |mapping| {
         let udp = mapping.protocol() == TransportProtocol::Udp;
         let single = || mapping.container_port.and_then(|port| u16::try_from(port).ok()).map(|port| (port, port));
         let range = mapping.container_port_range.as_deref().and_then(ports::range_of);
-        let Some((from, to)) = range.or_else(single) else { continue };
+        let Some((from, to)) = range.or_else(single) else { return Ok(()) };
         let twice = taken.iter().find(|(other, first, last)| *other == udp && from <= *last && *first <= to);
         if let Some((_, first, _)) = twice {
             return Err(taken_twice(mapping, from.max(*first)));
         }
         taken.push((udp, from, to));
-    }
-    Ok(())
+        Ok(())
+    })
 }
 
 /// Whether the logins of images can be had.
 fn check_registry_logins(request: &RegisterTaskDefinitionRequest) -> Result<(), AwsError> {
-    let mut with_login =
-        request.container_definitions.iter().filter(|one| one.repository_credentials.is_some()).peekable();
-    if with_login.peek().is_some() && !has_execution_role(request) {
-        return Err(AwsError::client(
-            Aws,
-            "Private repository authentication requires that the task definition specify a value for executionRoleArn.",
-        ));
-    }
-    if with_login.any(|container| registry::is_ecr(container.image.as_deref().unwrap_or_default())) {
+    let text =
+        "Private repository authentication requires that the task definition specify a value for executionRoleArn.";
+    each_container(&request.container_definitions, |container| {
+        if container.repository_credentials.is_none() {
+            return Ok(());
+        }
+        has_execution_role(request).ok_or_else(|| needs_role("repositoryCredentials", text))?;
         let text = "Private repository credentials are not a supported authentication method for ECR repositories.";
-        return Err(AwsError::client(Aws, text));
-    }
-    Ok(())
+        (!registry::is_ecr(container.image())).ok_or_else(|| AwsError::client(Aws, text).at("repositoryCredentials"))
+    })
 }
 
 /// Checks where a secret's value comes from: an ARN, or a parameter's name with its version, if any. Whose ARN it is doesn't matter:
@@ -137,26 +138,28 @@ fn check_proxy(request: &RegisterTaskDefinitionRequest) -> Result<(), AwsError> 
     let Some(proxy) = &request.proxy_configuration else { return Ok(()) };
     let is_given = |name: &str| proxy.properties.iter().any(|property| property.name.as_deref() == Some(name));
     match PROXY_PORTS.iter().find(|(name, _)| !is_given(name)) {
-        Some((_, what)) => Err(AwsError::client(Aws, format!("{what} not found"))),
+        Some((_, what)) => Err(AwsError::client(Aws, format!("{what} not found")).at("proxyConfiguration/properties")),
         None => Ok(()),
     }
 }
 
 fn check_volumes(request: &RegisterTaskDefinitionRequest) -> Result<(), AwsError> {
     let mounts = || request.container_definitions.iter().flat_map(|container| &container.mount_points);
-    for volume in &request.volumes {
+    each("volumes", &request.volumes, |volume| {
         let efs = volume.efs_volume_configuration.as_ref();
         let has_port = efs.is_some_and(|efs| efs.transit_encryption_port.is_some_and(|port| port > 0));
         if has_port && efs.is_some_and(|efs| efs.transit_encryption() != EfsTransitEncryption::Enabled) {
-            return Err(AwsError::client(Aws, "TransitEncryptionPort requires that TransitEncryption is enabled."));
+            return Err(AwsError::client(Aws, "TransitEncryptionPort requires that TransitEncryption is enabled.")
+                .at("efsVolumeConfiguration/transitEncryptionPort"));
         }
         let is_mounted = || mounts().any(|mount| mount.source_volume == volume.name);
         if volume.configured_at_launch == Some(true) && !is_mounted() {
             let name = volume.name.as_deref().unwrap_or_default();
-            return Err(AwsError::client(Aws, format!("Volumes [{name}] are not referenced by any of the containers")));
+            return Err(AwsError::client(Aws, format!("Volumes [{name}] are not referenced by any of the containers"))
+                .at("configuredAtLaunch"));
         }
-    }
-    Ok(())
+        Ok(())
+    })
 }
 
 /// Fargate has Windows on no other processors than x86.

@@ -5,9 +5,10 @@ use std::ops::RangeInclusive;
 
 use drydock_proto::ecs::{ContainerDefinition, NetworkMode, ResourceType};
 
-use super::{CONTAINERS_MAX, Facts, setting};
+use super::{CONTAINERS_MAX, Facts, each_container, setting};
 use crate::error::Origin::{Aws, Gap};
 use crate::error::{AwsError, ExceptionName};
+use crate::field::{At as _, each};
 use crate::names;
 use crate::rules::Rules;
 
@@ -31,22 +32,24 @@ const ENVIRONMENT_FILES_MAX: usize = 10;
 /// Checks names, images and essential containers over the whole list.
 pub(super) fn check_list(containers: &[ContainerDefinition]) -> Result<(), AwsError> {
     if containers.is_empty() {
-        return Err(AwsError::client(Aws, "Container list cannot be empty."));
+        return Err(AwsError::client(Aws, "Container list cannot be empty.").at("containerDefinitions"));
     }
     if containers.len() > CONTAINERS_MAX {
-        return Err(AwsError::client(Aws, "Too many containers."));
+        return Err(AwsError::client(Aws, "Too many containers.").at("containerDefinitions"));
     }
     let mut seen = BTreeSet::new();
-    for container in containers {
+    each_container(containers, |container| {
         let name = container.name.as_deref().unwrap_or_default();
-        names::check(ExceptionName::Client, "Container.name", name)?;
-        check_image(container.image.as_deref().unwrap_or_default())?;
+        names::check(ExceptionName::Client, "Container.name", name).at("name")?;
+        check_image(container.image.as_deref().unwrap_or_default()).at("image")?;
         if !seen.insert(name) {
-            return Err(AwsError::client(Aws, "Container names must be unique within a task definition."));
+            return Err(AwsError::client(Aws, "Container names must be unique within a task definition.").at("name"));
         }
-    }
+        Ok(())
+    })?;
     if containers.iter().all(|container| container.essential == Some(false)) {
-        return Err(AwsError::client(Aws, "Task definition doesn't have any essential container."));
+        return Err(AwsError::client(Aws, "Task definition doesn't have any essential container.")
+            .at("containerDefinitions/0/essential"));
     }
     Ok(())
 }
@@ -76,8 +79,8 @@ fn check_image(image: &str) -> Result<(), AwsError> {
 pub(super) fn check(container: &ContainerDefinition, facts: &Facts<'_>) -> Result<(), AwsError> {
     check_size(container, facts)?;
     check_network(container, facts)?;
-    check_health(container, facts.rules)?;
-    check_restarts(container)?;
+    check_health(container, facts.rules).at("healthCheck")?;
+    check_restarts(container).at("restartPolicy")?;
     check_timeouts(container)?;
     check_environment(container)?;
     check_resource_requirements(container)
@@ -86,10 +89,11 @@ pub(super) fn check(container: &ContainerDefinition, facts: &Facts<'_>) -> Resul
 fn check_size(container: &ContainerDefinition, facts: &Facts<'_>) -> Result<(), AwsError> {
     if container.cpu.is_some_and(|cpu| cpu < 0) {
         let name = container.name.as_deref().unwrap_or_default();
-        return Err(AwsError::client(Aws, format!("Invalid 'cpu' setting for container '{name}'.")));
+        return Err(AwsError::client(Aws, format!("Invalid 'cpu' setting for container '{name}'.")).at("cpu"));
     }
-    if [container.memory, container.memory_reservation].into_iter().flatten().any(|mib| mib < 1) {
-        return Err(setting(Aws, container, "'memory' and 'memoryReservation' must be at least 1 MiB."));
+    let sizes = [("memory", container.memory), ("memoryReservation", container.memory_reservation)];
+    if let Some((field, _)) = sizes.iter().find(|(_, size)| size.is_some_and(|mib| mib < 1)) {
+        return Err(setting(Aws, container, "'memory' and 'memoryReservation' must be at least 1 MiB.").at(field));
     }
     if container.memory.is_none() && container.memory_reservation.is_none() && facts.memory_mib.is_none() {
         return Err(setting(Aws, container, "At least one of 'memory' or 'memoryReservation' must be specified."));
@@ -97,18 +101,17 @@ fn check_size(container: &ContainerDefinition, facts: &Facts<'_>) -> Result<(), 
     if let (Some(hard), Some(soft)) = (container.memory, container.memory_reservation)
         && soft > hard
     {
-        return Err(setting(Aws, container, "'memory' must be greater than or equal to 'memoryReservation'."));
+        return Err(setting(Aws, container, "'memory' must be greater than or equal to 'memoryReservation'.")
+            .at("memoryReservation"));
     }
     let limit = facts.memory_mib.and_then(|mib| i32::try_from(mib).ok());
-    let most = container.memory.max(container.memory_reservation);
-    if let (Some(limit), Some(most)) = (limit, most)
-        && most > limit
-    {
+    if let Some((field, _)) = sizes.iter().find(|(_, size)| limit.is_some() && *size > limit) {
         let name = container.name.as_deref().unwrap_or_default();
         return Err(AwsError::client(
             Aws,
             format!("The 'memory' setting for container '{name}' is greater than for the task."),
-        ));
+        )
+        .at(field));
     }
     Ok(())
 }
@@ -122,7 +125,8 @@ pub(super) fn check_sums(facts: &Facts<'_>) -> Result<(), AwsError> {
         return Err(AwsError::client(
             Aws,
             "The sum of all container 'cpu' values cannot be greater than the value of the task 'cpu'.",
-        ));
+        )
+        .at("cpu"));
     }
     // AWS adds up only the soft limits. Each hard limit may be as large as the task.
     let reserved = if facts.rules >= Rules::Wider {
@@ -136,7 +140,8 @@ pub(super) fn check_sums(facts: &Facts<'_>) -> Result<(), AwsError> {
         return Err(AwsError::client(
             Gap,
             format!("The sum of all container '{what}' values cannot be greater than the value of the task 'memory'."),
-        ));
+        )
+        .at("memory"));
     }
     Ok(())
 }
@@ -146,13 +151,17 @@ fn check_network(container: &ContainerDefinition, facts: &Facts<'_>) -> Result<(
         return Ok(());
     }
     let unsupported = [
-        (facts.rules.is_given(container.hostname.as_ref()), "hostname is not supported on container"),
-        (!container.dns_servers.is_empty(), "DNS servers are not supported on container"),
-        (!container.dns_search_domains.is_empty(), "DNS search domains are not supported on container"),
-        (!container.extra_hosts.is_empty(), "Extra hosts are not supported on container"),
+        (facts.rules.is_given(container.hostname.as_ref()), "hostname", "hostname is not supported on container"),
+        (!container.dns_servers.is_empty(), "dnsServers", "DNS servers are not supported on container"),
+        (
+            !container.dns_search_domains.is_empty(),
+            "dnsSearchDomains",
+            "DNS search domains are not supported on container",
+        ),
+        (!container.extra_hosts.is_empty(), "extraHosts", "Extra hosts are not supported on container"),
     ];
-    match unsupported.into_iter().find(|(given, _)| *given) {
-        Some((_, text)) => Err(AwsError::client(Aws, format!("{text} when networkMode=awsvpc."))),
+    match unsupported.into_iter().find(|(given, ..)| *given) {
+        Some((_, field, text)) => Err(AwsError::client(Aws, format!("{text} when networkMode=awsvpc.")).at(field)),
         None => Ok(()),
     }
 }
@@ -169,7 +178,8 @@ fn within(
             Aws,
             container,
             format_args!("'{what}' must be between {} and {}.", range.start(), range.end()),
-        )),
+        )
+        .at(what)),
         _ => Ok(()),
     }
 }
@@ -188,14 +198,15 @@ fn check_health(container: &ContainerDefinition, rules: Rules) -> Result<(), Aws
         1.. if rules != Rules::First => {}
         2.. if has_health_check(container) => {}
         0 if rules != Rules::First => {
-            return Err(setting(Aws, container, "'healthCheck.command' must be specified."));
+            return Err(setting(Aws, container, "'healthCheck.command' must be specified.").at("command"));
         }
         _ => {
             return Err(setting(
                 Aws,
                 container,
                 "'healthCheck.command' must begin with CMD or CMD-SHELL, followed by the command.",
-            ));
+            )
+            .at("command"));
         }
     }
     let name = container.name.as_deref().unwrap_or_default();
@@ -213,7 +224,8 @@ fn check_health(container: &ContainerDefinition, rules: Rules) -> Result<(), Aws
         return Err(AwsError::client(
             Aws,
             format!("Health check {what} must be {bound} allowed value {limit} for container '{name}'"),
-        ));
+        )
+        .at(what));
     }
     Ok(())
 }
@@ -228,7 +240,8 @@ fn check_restarts(container: &ContainerDefinition) -> Result<(), AwsError> {
             Aws,
             container,
             format_args!("'restartPolicy.ignoredExitCodes' may have at most {IGNORED_EXIT_CODES_MAX} codes."),
-        ));
+        )
+        .at("ignoredExitCodes"));
     }
     match policy.restart_attempt_period {
         Some(period) if !RESTART_ATTEMPT_PERIOD.contains(&period) => {
@@ -240,7 +253,8 @@ fn check_restarts(container: &ContainerDefinition) -> Result<(), AwsError> {
                     range.start(),
                     range.end()
                 ),
-            ))
+            )
+            .at("restartAttemptPeriod"))
         }
         _ => Ok(()),
     }
@@ -253,15 +267,16 @@ fn check_timeouts(container: &ContainerDefinition) -> Result<(), AwsError> {
 
 fn check_environment(container: &ContainerDefinition) -> Result<(), AwsError> {
     let mut names: BTreeSet<&str> = BTreeSet::new();
-    for variable in &container.environment {
+    each("environment", &container.environment, |variable| {
         match variable.name.as_deref() {
             None | Some("") => {
-                return Err(AwsError::client(Aws, "Environment variable name cannot be null or blank."));
+                return Err(AwsError::client(Aws, "Environment variable name cannot be null or blank.").at("name"));
             }
             Some(name) => names.insert(name),
         };
-    }
-    for secret in &container.secrets {
+        Ok(())
+    })?;
+    each("secrets", &container.secrets, |secret| {
         let (Some(name), Some(from)) = (secret.name.as_deref(), secret.value_from.as_deref()) else {
             return Err(setting(Aws, container, "A secret must have 'name' and 'valueFrom'."));
         };
@@ -275,13 +290,15 @@ fn check_environment(container: &ContainerDefinition) -> Result<(), AwsError> {
                     "The secret name must be unique and not shared with any new or existing environment variables set on \
                      the container, such as '{name}'."
                 ),
-            ));
+            ).at("name"));
         }
-    }
+        Ok(())
+    })?;
     check_environment_files(container)?;
     let credentials = container.repository_credentials.as_ref().map(|given| given.credentials_parameter.as_deref());
     if credentials.is_some_and(|parameter| parameter.is_none_or(str::is_empty)) {
-        return Err(setting(Aws, container, "'repositoryCredentials.credentialsParameter' must be specified."));
+        return Err(setting(Aws, container, "'repositoryCredentials.credentialsParameter' must be specified.")
+            .at("repositoryCredentials/credentialsParameter"));
     }
     Ok(())
 }
@@ -292,26 +309,29 @@ pub(crate) fn check_environment_files(container: &ContainerDefinition) -> Result
         return Err(AwsError::client(
             Aws,
             "The maximum number of environment files was exceeded. Specify ten or less and try again.",
-        ));
+        )
+        .at("environmentFiles"));
     }
-    let mut values = container.environment_files.iter().map(|file| file.value.as_deref().unwrap_or_default());
-    if values.clone().any(|value| !value.starts_with("arn:")) {
-        return Err(AwsError::client(Aws, "Invalid arn syntax."));
-    }
-    if values.any(|value| !value.ends_with(".env")) {
-        return Err(setting(Aws, container, "An environment file must be the ARN of an S3 object that ends in .env."));
-    }
-    Ok(())
+    let files = &container.environment_files;
+    each("environmentFiles", files, |file| {
+        file.value().starts_with("arn:").ok_or_else(|| AwsError::client(Aws, "Invalid arn syntax.").at("value"))
+    })?;
+    let text = "An environment file must be the ARN of an S3 object that ends in .env.";
+    each("environmentFiles", files, |file| {
+        file.value().ends_with(".env").ok_or_else(|| setting(Aws, container, text).at("value"))
+    })
 }
 
 /// Checks the GPUs of a container, or of its override.
 pub(crate) fn check_resource_requirements(container: &ContainerDefinition) -> Result<(), AwsError> {
     let mut gpus = 0;
-    for requirement in &container.resource_requirements {
+    each("resourceRequirements", &container.resource_requirements, |requirement| {
         // An InferenceAccelerator is refused before: see the refusals.
         gpus += usize::from(requirement.r#type() == ResourceType::Gpu);
         if requirement.value() == "ALL" {
-            return Err(AwsError::unsupported("The GPU requirement ALL isn't supported. Give the number of GPUs."));
+            return Err(
+                AwsError::unsupported("The GPU requirement ALL isn't supported. Give the number of GPUs.").at("value")
+            );
         }
         let count = requirement.value.as_deref().and_then(|value| value.parse::<u16>().ok());
         if count.is_none_or(|count| count == 0) || requirement.r#type() == ResourceType::Unspecified {
@@ -319,11 +339,15 @@ pub(crate) fn check_resource_requirements(container: &ContainerDefinition) -> Re
                 Aws,
                 container,
                 "The value of a resource requirement of type GPU must be a number above 0.",
-            ));
+            )
+            .at("value"));
         }
-    }
+        Ok(())
+    })?;
     if gpus > 1 {
-        return Err(setting(Aws, container, "There can be one resource requirement of type GPU."));
+        return Err(
+            setting(Aws, container, "There can be one resource requirement of type GPU.").at("resourceRequirements")
+        );
     }
     Ok(())
 }

@@ -8,65 +8,71 @@ use drydock_proto::ecs::{ContainerCondition, ContainerDefinition, NetworkMode};
 use super::setting;
 use crate::error::AwsError;
 use crate::error::Origin::Aws;
+use crate::field::At as _;
+
+/// The containers, with their indices.
+type ByName<'a> = BTreeMap<&'a str, (usize, &'a ContainerDefinition)>;
 
 /// Checks all of them.
 pub(super) fn check(containers: &[ContainerDefinition], network: NetworkMode) -> Result<(), AwsError> {
-    let by_name: BTreeMap<&str, &ContainerDefinition> =
-        containers.iter().filter_map(|container| Some((container.name.as_deref()?, container))).collect();
+    let by_name: ByName<'_> = containers.iter().enumerate().map(|(index, one)| (one.name(), (index, one))).collect();
     let mut edges: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
     let mut linked: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
-    for container in containers {
-        let from = container.name.as_deref().unwrap_or_default();
+    for (index, container) in containers.iter().enumerate() {
+        let (from, path) = (container.name(), format!("containerDefinitions/{index}"));
         let targets = edges.entry(from).or_default();
-        check_depends_on(container, &by_name)?;
+        check_depends_on(container, &path, &by_name)?;
         targets.extend(container.depends_on.iter().filter_map(|dependency| dependency.container_name.as_deref()));
-        linked.insert(from, links(container, &by_name, network)?.into_iter().collect());
-        targets.extend(volumes_from(container, &by_name)?);
+        linked.insert(from, links(container, &by_name, network).at("links").at(&path)?.into_iter().collect());
+        targets.extend(volumes_from(container, &by_name).at("volumesFrom").at(&path)?);
     }
-    if in_a_circle(&linked).is_some() {
-        return Err(AwsError::client(Aws, "Container links should not have a cycle"));
+    let field_of =
+        |name, field| format!("containerDefinitions/{}/{field}", by_name.get(name).map_or(0, |found| found.0));
+    if let Some(name) = in_a_circle(&linked) {
+        return Err(AwsError::client(Aws, "Container links should not have a cycle").at(field_of(name, "links")));
     }
     for (from, targets) in linked {
         edges.entry(from).or_default().extend(targets);
     }
     match in_a_circle(&edges) {
         Some(name) => {
-            Err(AwsError::client(Aws, format!("Container '{name}' depends on itself by a circle of dependencies.")))
+            Err(AwsError::client(Aws, format!("Container '{name}' depends on itself by a circle of dependencies."))
+                .at(field_of(name, "dependsOn")))
         }
         None => Ok(()),
     }
 }
 
-fn check_depends_on(
-    container: &ContainerDefinition,
-    by_name: &BTreeMap<&str, &ContainerDefinition>,
-) -> Result<(), AwsError> {
-    for dependency in &container.depends_on {
+fn check_depends_on(container: &ContainerDefinition, path: &str, by_name: &ByName<'_>) -> Result<(), AwsError> {
+    for (position, dependency) in container.depends_on.iter().enumerate() {
         let name = dependency.container_name.as_deref().unwrap_or_default();
-        let Some(target) = by_name.get(name) else {
+        let Some((index, target)) = by_name.get(name) else {
             return Err(AwsError::client(
                 Aws,
                 format!("Cannot depend on container + '{name}' because it does not exist"),
-            ));
+            )
+            .at(format_args!("{path}/dependsOn/{position}/containerName")));
+        };
+        // The mistake is in the container that is awaited.
+        let lacks = |text: &str, field: &str, setting| {
+            let refusal = AwsError::client(Aws, text).at(format_args!("containerDefinitions/{index}/{field}"));
+            Err(refusal.remedy(setting, &format!("in container {name}")))
         };
         match dependency.condition() {
             ContainerCondition::Start => {}
             ContainerCondition::Complete | ContainerCondition::Success if target.essential != Some(false) => {
-                return Err(AwsError::client(
-                    Aws,
-                    "A dependency container with SUCCESS or COMPLETE condition cannot be an essential container",
-                ));
+                let text = "A dependency container with SUCCESS or COMPLETE condition cannot be an essential container";
+                return lacks(text, "essential", "essential: false");
             }
             ContainerCondition::Complete | ContainerCondition::Success => {}
             ContainerCondition::Healthy if target.health_check.is_none() => {
-                return Err(AwsError::client(
-                    Aws,
-                    "A dependency container with HEALTHY condition must have health check configured",
-                ));
+                let text = "A dependency container with HEALTHY condition must have health check configured";
+                return lacks(text, "healthCheck", "healthCheck: { command: [CMD-SHELL, …] }");
             }
             ContainerCondition::Healthy => {}
             ContainerCondition::Unspecified => {
-                return Err(setting(Aws, container, format_args!("Its dependency on '{name}' has no condition.")));
+                return Err(setting(Aws, container, format_args!("Its dependency on '{name}' has no condition."))
+                    .at(format_args!("{path}/dependsOn/{position}")));
             }
         }
     }
@@ -75,7 +81,7 @@ fn check_depends_on(
 
 fn links<'a>(
     container: &'a ContainerDefinition,
-    by_name: &BTreeMap<&str, &ContainerDefinition>,
+    by_name: &ByName<'_>,
     network: NetworkMode,
 ) -> Result<Vec<&'a str>, AwsError> {
     if network != NetworkMode::Bridge && !container.links.is_empty() {
@@ -97,10 +103,7 @@ fn links<'a>(
     Ok(targets)
 }
 
-fn volumes_from<'a>(
-    container: &'a ContainerDefinition,
-    by_name: &BTreeMap<&str, &ContainerDefinition>,
-) -> Result<Vec<&'a str>, AwsError> {
+fn volumes_from<'a>(container: &'a ContainerDefinition, by_name: &ByName<'_>) -> Result<Vec<&'a str>, AwsError> {
     let mut targets = Vec::new();
     for source in &container.volumes_from {
         let name = source.source_container.as_deref().unwrap_or_default();

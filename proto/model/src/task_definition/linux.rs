@@ -8,6 +8,7 @@ use drydock_proto::json::WireEnum as _;
 use super::{Facts, setting};
 use crate::error::AwsError;
 use crate::error::Origin::{Aws, Gap};
+use crate::field::{At as _, each};
 use crate::rules::Rules;
 
 /// The capabilities that ECS knows.
@@ -103,10 +104,10 @@ const FARGATE_NOFILE_MAX: i32 = 1_048_576;
 /// Checks a container.
 pub(super) fn check(container: &ContainerDefinition, facts: &Facts<'_>) -> Result<(), AwsError> {
     if let Some(linux) = &container.linux_parameters {
-        check_parameters(container, linux, facts.rules)?;
+        check_parameters(container, linux, facts.rules).at("linuxParameters")?;
     }
     check_ulimits(container, facts.fargate)?;
-    for control in &container.system_controls {
+    each("systemControls", &container.system_controls, |control| {
         let (Some(namespace), Some(_)) = (control.namespace.as_deref().filter(|n| !n.is_empty()), &control.value)
         else {
             return Err(setting(Aws, container, "A system control must have 'namespace' and 'value'."));
@@ -116,10 +117,11 @@ pub(super) fn check(container: &ContainerDefinition, facts: &Facts<'_>) -> Resul
                 Aws,
                 container,
                 format_args!("The system control '{namespace}' is not supported when networkMode=host."),
-            ));
+            )
+            .at("namespace"));
         }
-    }
-    Ok(())
+        Ok(())
+    })
 }
 
 fn check_capabilities(list: &str, names: &[String], rules: Rules) -> Result<(), AwsError> {
@@ -132,7 +134,8 @@ fn check_capabilities(list: &str, names: &[String], rules: Rules) -> Result<(), 
     if unknown.is_empty() {
         return Ok(());
     }
-    Err(AwsError::client(Gap, format!("Unrecognized Linux capabilities in {list}: [{}]", unknown.join(", "))))
+    Err(AwsError::client(Gap, format!("Unrecognized Linux capabilities in {list}: [{}]", unknown.join(", ")))
+        .at(format_args!("capabilities/{list}")))
 }
 
 /// Checks how a tmpfs is mounted.
@@ -151,28 +154,29 @@ fn check_parameters(container: &ContainerDefinition, linux: &LinuxParameters, ru
     }
     let is_path = |path: &Option<String>| path.as_deref().is_some_and(|path| path.starts_with('/'));
     if !linux.devices.iter().all(|device| is_path(&device.host_path)) {
-        return Err(setting(Gap, container, "A device must have an absolute 'hostPath'."));
+        return Err(setting(Gap, container, "A device must have an absolute 'hostPath'.").at("devices"));
     }
-    for tmpfs in &linux.tmpfs {
+    each("tmpfs", &linux.tmpfs, |tmpfs| {
         if !is_path(&tmpfs.container_path) {
-            return Err(setting(Gap, container, "A tmpfs must have an absolute 'containerPath'."));
+            return Err(setting(Gap, container, "A tmpfs must have an absolute 'containerPath'.").at("containerPath"));
         }
         if tmpfs.size.is_none_or(|size| size < 1) {
             return Err(AwsError::client(
                 Aws,
                 "The container has an invalid tmpfs size value specified. It must be a non-zero, non-negative integer.",
-            ));
+            )
+            .at("size"));
         }
-        check_mount_options(&tmpfs.mount_options, rules)?;
-    }
+        check_mount_options(&tmpfs.mount_options, rules).at("mountOptions")
+    })?;
     if linux.shared_memory_size.is_some_and(|size| size < 1) {
-        return Err(setting(Gap, container, "'sharedMemorySize' must be at least 1 MiB."));
+        return Err(setting(Gap, container, "'sharedMemorySize' must be at least 1 MiB.").at("sharedMemorySize"));
     }
     if linux.max_swap.is_some_and(|swap| swap < 0) {
-        return Err(setting(Aws, container, "'maxSwap' must not be negative."));
+        return Err(setting(Aws, container, "'maxSwap' must not be negative.").at("maxSwap"));
     }
     if linux.swappiness.is_some_and(|swappiness| !(0..=SWAPPINESS_MAX).contains(&swappiness)) {
-        return Err(setting(Aws, container, "'swappiness' must be between 0 and 100."));
+        return Err(setting(Aws, container, "'swappiness' must be between 0 and 100.").at("swappiness"));
     }
     Ok(())
 }
@@ -189,27 +193,30 @@ pub(super) fn is_beyond_fargate(ulimit: &Ulimit) -> bool {
 
 fn check_ulimits(container: &ContainerDefinition, fargate: bool) -> Result<(), AwsError> {
     let mut seen = BTreeSet::new();
-    for ulimit in &container.ulimits {
+    each("ulimits", &container.ulimits, |ulimit| {
         let Ulimit { soft_limit: Some(soft), hard_limit: Some(hard), .. } = *ulimit else {
             return Err(setting(Aws, container, "A ulimit must have 'name', 'softLimit' and 'hardLimit'."));
         };
         if ulimit.name() == UlimitName::Unspecified || !seen.insert(ulimit.name()) {
-            return Err(setting(Gap, container, "The names of ulimits must be given, each once."));
+            return Err(setting(Gap, container, "The names of ulimits must be given, each once.").at("name"));
         }
         if soft < -1 || hard < -1 {
             return Err(setting(Aws, container, "A ulimit's limits must be -1 or more."));
         }
         if rank(soft) > rank(hard) {
             let name = UlimitName::spelling(ulimit.name().into()).unwrap_or_default();
-            return Err(AwsError::client(Aws, format!("Soft limit exceeds hard limit for ulimit {name}")));
+            return Err(
+                AwsError::client(Aws, format!("Soft limit exceeds hard limit for ulimit {name}")).at("softLimit")
+            );
         }
         if fargate && is_beyond_fargate(ulimit) {
             return Err(setting(
                 Aws,
                 container,
                 format_args!("The nofile ulimit is at most {FARGATE_NOFILE_MAX} on Fargate."),
-            ));
+            )
+            .at("hardLimit"));
         }
-    }
-    Ok(())
+        Ok(())
+    })
 }

@@ -4,9 +4,10 @@ use std::collections::BTreeSet;
 
 use drydock_proto::ecs::{ContainerDefinition, NetworkMode, PortMapping, TransportProtocol};
 
-use super::{asked, setting};
+use super::{asked, each_container, setting};
 use crate::error::AwsError;
 use crate::error::Origin::Aws;
+use crate::field::each;
 use crate::rules::Rules;
 
 /// Port ranges of a container.
@@ -23,14 +24,16 @@ pub fn effective_protocol(protocol: &str) -> &'static str {
 /// Checks the mappings of a container.
 pub(super) fn check(container: &ContainerDefinition, network: NetworkMode, rules: Rules) -> Result<(), AwsError> {
     if network == NetworkMode::None && !container.port_mappings.is_empty() {
-        return Err(AwsError::client(Aws, "Port mappings are not supported when networkMode=none."));
+        return Err(AwsError::client(Aws, "Port mappings are not supported when networkMode=none.").at("portMappings"));
     }
     let ranges = container.port_mappings.iter().filter(|mapping| mapping.container_port_range.is_some()).count();
     if ranges > RANGES_MAX {
-        return Err(setting(Aws, container, format_args!("There can be at most {RANGES_MAX} port ranges.")));
+        return Err(
+            setting(Aws, container, format_args!("There can be at most {RANGES_MAX} port ranges.")).at("portMappings")
+        );
     }
     let mut taken: Vec<(i32, u16, u16, bool)> = Vec::new();
-    for mapping in &container.port_mappings {
+    each("portMappings", &container.port_mappings, |mapping| {
         let (from, to) = check_mapping(container, mapping, (network, rules))?;
         let is_range = mapping.container_port_range.is_some();
         let protocol = mapping.protocol.unwrap_or_default();
@@ -45,12 +48,13 @@ pub(super) fn check(container: &ContainerDefinition, network: NetworkMode, rules
                         .find(|(other, first, last, _)| *other == protocol && from <= *last && *first <= to);
                     asked::taken_twice(mapping, twice.map_or(from, |(_, first, ..)| from.max(*first)))
                 }
-                _ => setting(Aws, container, format_args!("The port range {from}-{to} overlaps another port mapping.")),
+                _ => setting(Aws, container, format_args!("The port range {from}-{to} overlaps another port mapping."))
+                    .at("containerPortRange"),
             });
         }
         taken.push((protocol, from, to, is_range));
-    }
-    Ok(())
+        Ok(())
+    })
 }
 
 /// The container's ports that a mapping covers, first and last.
@@ -62,14 +66,15 @@ fn check_mapping(
     check_name(container, mapping, rules)?;
     let port = |value: i32| u16::try_from(value).ok();
     if mapping.host_port.is_some_and(|host| port(host).is_none()) {
-        return Err(setting(Aws, container, "'hostPort' must be between 0 and 65535."));
+        return Err(setting(Aws, container, "'hostPort' must be between 0 and 65535.").at("hostPort"));
     }
     let host = mapping.host_port.filter(|host| *host != 0);
     match (&mapping.container_port_range, mapping.container_port) {
         (Some(_), Some(_)) => Err(one_or_range(container)),
         (Some(range), None) => {
             if !matches!(network, NetworkMode::Bridge | NetworkMode::Awsvpc) {
-                return Err(setting(Aws, container, "'containerPortRange' needs the network mode bridge or awsvpc."));
+                return Err(setting(Aws, container, "'containerPortRange' needs the network mode bridge or awsvpc.")
+                    .at("containerPortRange"));
             }
             if host.is_some() {
                 return Err(one_or_range(container));
@@ -77,12 +82,14 @@ fn check_mapping(
             range_of(range).ok_or_else(|| {
                 let name = container.name.as_deref().unwrap_or_default();
                 AwsError::client(Aws, format!("Invalid 'containerPortRange' setting for container '{name}'."))
+                    .at("containerPortRange")
             })
         }
         (None, given) => {
             let Some(own) = given.and_then(port).filter(|own| *own > 0) else {
                 let name = container.name.as_deref().unwrap_or_default();
-                return Err(AwsError::client(Aws, format!("Invalid 'containerPort' setting for container '{name}'.")));
+                return Err(AwsError::client(Aws, format!("Invalid 'containerPort' setting for container '{name}'."))
+                    .at("containerPort"));
             };
             let mode = match network {
                 NetworkMode::Awsvpc => "awsvpc",
@@ -93,7 +100,8 @@ fn check_mapping(
                 return Err(AwsError::client(
                     Aws,
                     format!("When networkMode={mode}, the host ports and container ports in port mappings must match."),
-                ));
+                )
+                .at("hostPort"));
             }
             Ok((own, own))
         }
@@ -127,37 +135,44 @@ fn check_name(container: &ContainerDefinition, mapping: &PortMapping, rules: Rul
         Aws,
         container,
         format_args!("The port mapping name '{name}' must have 1 to 64 of a-z, 0-9, _ and -, and not begin with -."),
-    ))
+    )
+    .at("name"))
+}
+
+pub(super) fn each_mapping<'a>(
+    containers: &'a [ContainerDefinition],
+    mut check: impl FnMut(&'a PortMapping) -> Result<(), AwsError>,
+) -> Result<(), AwsError> {
+    each_container(containers, |container| each("portMappings", &container.port_mappings, &mut check))
 }
 
 /// Checks that no port of the host is asked for twice.
 pub(super) fn check_host_ports(containers: &[ContainerDefinition]) -> Result<(), AwsError> {
     let mut seen = BTreeSet::new();
-    for mapping in containers.iter().flat_map(|container| &container.port_mappings) {
+    each_mapping(containers, |mapping| {
         let protocol = if mapping.protocol() == TransportProtocol::Udp { "UDP" } else { "TCP" };
         let port = mapping.host_port();
         if port > 0 && !seen.insert((protocol, port)) {
             let text = format!("{protocol} host port '{port}' is mapped multiple times in task.");
-            return Err(AwsError::client(Aws, text));
+            return Err(AwsError::client(Aws, text).at("hostPort"));
         }
-    }
-    Ok(())
+        Ok(())
+    })
 }
 
 /// Checks that no name is given to two ports of the task definition.
 pub(super) fn check_names(containers: &[ContainerDefinition], network: NetworkMode) -> Result<(), AwsError> {
     let mut seen = BTreeSet::new();
-    let names = containers.iter().flat_map(|container| &container.port_mappings).filter_map(|m| m.name.as_deref());
-    let names = names.filter(|name| !name.is_empty());
-    for name in names {
-        if !seen.insert(name) {
+    each_mapping(containers, |mapping| {
+        let name = mapping.name();
+        if !name.is_empty() && !seen.insert(name) {
             return Err(match network {
                 NetworkMode::Awsvpc => {
-                    AwsError::client(Aws, "When networkMode=awsvpc, port mapping name is already used")
+                    AwsError::client(Aws, "When networkMode=awsvpc, port mapping name is already used").at("name")
                 }
-                _ => AwsError::client(Aws, format!("Duplicate port mapping name '{name}'.")),
+                _ => AwsError::client(Aws, format!("Duplicate port mapping name '{name}'.")).at("name"),
             });
         }
-    }
-    Ok(())
+        Ok(())
+    })
 }

@@ -7,9 +7,10 @@ use drydock_proto::ecs::{
     FSxWindowsFileServerVolumeConfiguration, RegisterTaskDefinitionRequest, Scope, Volume,
 };
 
-use super::setting;
+use super::{each_container, setting};
 use crate::error::Origin::{Aws, Gap};
 use crate::error::{AwsError, ExceptionName};
+use crate::field::{At as _, each};
 use crate::names;
 use crate::rules::Rules;
 
@@ -19,36 +20,38 @@ const CONFIGURED_AT_LAUNCH_MAX: usize = 1;
 /// Checks all volumes and mount points.
 pub(super) fn check(request: &RegisterTaskDefinitionRequest, rules: Rules) -> Result<(), AwsError> {
     let mut seen = BTreeSet::new();
-    for volume in &request.volumes {
+    each("volumes", &request.volumes, |volume| {
         let name = volume.name.as_deref().unwrap_or_default();
-        names::check(ExceptionName::Client, "Volume.name", name)?;
+        names::check(ExceptionName::Client, "Volume.name", name).at("name")?;
         if !seen.insert(name) {
-            return Err(AwsError::client(Gap, format!("Duplicate volume name '{name}'.")));
+            return Err(AwsError::client(Gap, format!("Duplicate volume name '{name}'.")).at("name"));
         }
-        check_kind(volume, rules)?;
-    }
+        check_kind(volume, rules)
+    })?;
     let at_launch = request.volumes.iter().filter(|volume| volume.configured_at_launch == Some(true)).count();
     if at_launch > CONFIGURED_AT_LAUNCH_MAX {
-        return Err(AwsError::client(Aws, "Only one volume can be configured at launch."));
+        return Err(AwsError::client(Aws, "Only one volume can be configured at launch.").at("volumes"));
     }
-    for container in &request.container_definitions {
-        for mount in &container.mount_points {
+    each_container(&request.container_definitions, |container| {
+        each("mountPoints", &container.mount_points, |mount| {
             let source = mount.source_volume.as_deref();
             if !source.is_some_and(|source| seen.contains(source)) {
-                return Err(AwsError::client(Aws, format!("Unknown volume '{}'.", source.unwrap_or("null"))));
+                return Err(
+                    AwsError::client(Aws, format!("Unknown volume '{}'.", source.unwrap_or("null"))).at("sourceVolume")
+                );
             }
             if mount.container_path.as_deref().is_none_or(str::is_empty) {
                 return Err(setting(Aws, container, "A mount point must have 'containerPath'."));
             }
-        }
-    }
-    Ok(())
+            Ok(())
+        })
+    })
 }
 
 fn check_kind(volume: &Volume, rules: Rules) -> Result<(), AwsError> {
     let path = volume.host.as_ref().and_then(|host| host.source_path.as_deref());
     if path == Some("") {
-        return Err(AwsError::client(Aws, "host.sourcePath should not be blank."));
+        return Err(AwsError::client(Aws, "host.sourcePath should not be blank.").at("host/sourcePath"));
     }
     let kinds = [
         path.is_some(),
@@ -63,7 +66,7 @@ fn check_kind(volume: &Volume, rules: Rules) -> Result<(), AwsError> {
         return Err(AwsError::client(Aws, format!("The volume '{name}' has more than one configuration.")));
     }
     if let Some(docker) = &volume.docker_volume_configuration {
-        check_docker(docker, rules)?;
+        check_docker(docker, rules).at("dockerVolumeConfiguration/autoprovision")?;
     }
     if let Some(efs) = &volume.efs_volume_configuration {
         check_efs(efs)?;
@@ -76,13 +79,14 @@ fn check_kind(volume: &Volume, rules: Rules) -> Result<(), AwsError> {
 }
 
 fn needs(what: &str, text: &Option<String>) -> Result<(), AwsError> {
-    names::required(ExceptionName::Client, what, text).map(|_| ())
+    names::required(ExceptionName::Client, what, text).map(drop).at(what.replace('.', "/"))
 }
 
 fn check_port(what: &str, port: Option<i32>) -> Result<(), AwsError> {
     match port {
         Some(port) if !(0..=65_535).contains(&port) => {
-            Err(AwsError::client(Aws, format!("{what}.transitEncryptionPort must be between 0 and 65535.")))
+            Err(AwsError::client(Aws, format!("{what}.transitEncryptionPort must be between 0 and 65535."))
+                .at(format_args!("{what}/transitEncryptionPort")))
         }
         _ => Ok(()),
     }
@@ -110,16 +114,19 @@ fn check_efs(efs: &EfsVolumeConfiguration) -> Result<(), AwsError> {
     let has_access_point = authorization.access_point_id.as_deref().is_some_and(|id| !id.is_empty());
     let encrypted = efs.transit_encryption() == EfsTransitEncryption::Enabled;
     if !encrypted && authorization.iam() == EfsAuthorizationConfigIam::Enabled {
-        return Err(AwsError::client(Aws, "EFS IAM authorization requires TransitEncryption to be enabled."));
+        return Err(AwsError::client(Aws, "EFS IAM authorization requires TransitEncryption to be enabled.")
+            .at("efsVolumeConfiguration/authorizationConfig/iam"));
     }
     if !encrypted && has_access_point {
-        return Err(AwsError::client(Aws, "An EFS access point requires TransitEncryption to be enabled."));
+        return Err(AwsError::client(Aws, "An EFS access point requires TransitEncryption to be enabled.")
+            .at("efsVolumeConfiguration/authorizationConfig/accessPointId"));
     }
     if has_access_point && efs.root_directory.as_deref().is_some_and(|root| root != "/" && !root.is_empty()) {
         return Err(AwsError::client(
             Aws,
             "When using an EFS access point, the root directory must either be set to \"/\" or be omitted.",
-        ));
+        )
+        .at("efsVolumeConfiguration/rootDirectory"));
     }
     Ok(())
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use drydock_kit::resources::{Failure, decode_response, entries};
 use drydock_kit::{Actor, Apply, Millis, Next, Outcome, Query, Refusal, Registry, Scope, Timed};
+use drydock_model::field::Field;
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
@@ -58,7 +59,7 @@ impl StackCallResult {
     pub(crate) fn decode(self, query: &Query<'_>, operation: &str) -> Result<Value, Failure> {
         let Self { response, id, exception, message, .. } = self;
         match (exception.is_empty(), id.is_empty()) {
-            (false, _) => Err(Failure { exception, message, origin: None }),
+            (false, _) => Err(Failure { exception, message, origin: None, field: Field::default() }),
             (true, false) => Ok(id.into()),
             (true, true) => Ok(decode_response(query.state, operation, &response)),
         }

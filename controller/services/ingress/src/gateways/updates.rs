@@ -62,7 +62,7 @@ pub(crate) fn finish(apply: &mut Apply<'_>, name: &str) -> Result<(), Fail> {
         };
         let Fail::Refused(refusal) = cause else { return Err(cause) };
         let error = ecs::GatewayOperationError {
-            operation: Some(action),
+            operation: Some(action.into()),
             code: Some(refusal.name.as_str().to_owned()),
             message: Some(refusal.message),
         };

@@ -1,5 +1,7 @@
 //! Why the handler of a resource has failed.
 
+use drydock_model::field::Field;
+
 use super::ResourceType;
 use crate::{AwsError, Origin};
 
@@ -39,12 +41,14 @@ pub struct Failure {
     pub message: String,
     /// `None` for a refusal that a stack has stored, because origins stay out of the state.
     pub origin: Option<Origin>,
+    /// The request's field that a refusal is about. A stack doesn't store it either.
+    pub field: Field,
 }
 
 impl Failure {
     /// A failure whose origin is known.
     pub fn new(origin: Origin, exception: &str, message: impl Into<String>) -> Self {
-        Self { exception: exception.to_owned(), message: message.into(), origin: Some(origin) }
+        Self { exception: exception.to_owned(), message: message.into(), origin: Some(origin), field: Field::default() }
     }
 
     /// Whether a read has failed because a resource doesn't exist.
@@ -56,6 +60,6 @@ impl Failure {
 
 impl From<AwsError> for Failure {
     fn from(error: AwsError) -> Self {
-        Self::new(error.origin, error.name.as_str(), error.message)
+        Self { field: error.field, ..Self::new(error.origin, error.name.as_str(), error.message) }
     }
 }
