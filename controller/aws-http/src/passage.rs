@@ -71,7 +71,9 @@ struct Signed {
 impl Upload {
     /// `digest`: what a client signed for it, in hexadecimal digits. Other texts say that it signed none.
     pub fn of(body: Body, digest: Option<&str>) -> Self {
-        let digest = digest.and_then(bytes_of);
+        let digest = digest
+            .filter(|digits| digits.len() == 2 * Sha256::output_size())
+            .and_then(|digits| hex::decode(digits).ok());
         Self {
             parts: Prompt { body, patience: AWS_BODY_MAX, waiting: None },
             length: 0,
@@ -114,13 +116,6 @@ impl Signed {
     fn is_as_signed(&self) -> bool {
         self.hash.clone().finalize().as_slice().ct_eq(self.digest.as_slice()).to_bool()
     }
-}
-
-/// The digest that so many digits are.
-fn bytes_of(digits: &str) -> Option<Vec<u8>> {
-    let is_digest = digits.len() == 64 && digits.bytes().all(|digit| digit.is_ascii_hexdigit());
-    let pair = |at: usize| u8::from_str_radix(digits.get(at..at + 2)?, 16).ok();
-    is_digest.then(|| (0..digits.len()).step_by(2).map(pair).collect()).flatten()
 }
 
 impl HttpBody for Upload {

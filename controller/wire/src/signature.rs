@@ -231,7 +231,7 @@ fn signature_with_authority(
     use sha2::{Digest as _, Sha256};
 
     let (Payload::Whole(body), "/") = (&request.payload, request.uri.path_and_query()?.as_str()) else { return None };
-    let digest = |bytes: &[u8]| drydock_kit::hex(&Sha256::digest(bytes));
+    let digest = |bytes: &[u8]| hex::encode(Sha256::digest(bytes));
     let lines: Vec<String> = headers
         .iter()
         .map(|(name, value)| format!("{name}:{}\n", value.split_whitespace().collect::<Vec<_>>().join(" ")))

@@ -34,17 +34,7 @@ pub fn hex32(seed: u128, ordinal: u32) -> String {
 /// The same text as `{:032x}` gives, which is slow for 128 bits. A description of tasks has several such ids for each task.
 #[must_use]
 pub fn digits(bits: u128) -> String {
-    hex(&bits.to_be_bytes())
-}
-
-/// Bytes as hexadecimal digits in lower case.
-#[must_use]
-pub fn hex(bytes: &[u8]) -> String {
-    const DIGITS: &[u8; 16] = b"0123456789abcdef";
-    let pairs: Vec<[u8; 2]> =
-        bytes.iter().map(|byte| [byte >> 4, byte & 15].map(|half| DIGITS[usize::from(half)])).collect();
-    // The digits are ASCII.
-    String::from_utf8(pairs.into_flattened()).unwrap_or_default()
+    hex::encode(bits.to_be_bytes())
 }
 
 /// `xxxxxxxx-xxxx-4xxx-yxxx-xxxxxxxxxxxx`, shaped as a random UUID: ids of containers, attachments and events.

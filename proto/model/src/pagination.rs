@@ -80,8 +80,7 @@ fn seal_of(list: &str, key: &str) -> u64 {
 }
 
 fn seal(list: &str, key: &str) -> String {
-    let bytes = seal_of(list, key).to_be_bytes().into_iter().chain(key.bytes());
-    bytes.flat_map(|byte| [byte >> 4, byte & 0xf]).filter_map(|half| char::from_digit(u32::from(half), 16)).collect()
+    hex::encode([&seal_of(list, key).to_be_bytes(), key.as_bytes()].concat())
 }
 
 /// What most lists say of a token that they haven't given.
@@ -91,13 +90,10 @@ pub(crate) fn invalid_token(token: &str) -> AwsError {
 
 fn open(list: &str, token: &str) -> Result<String, AwsError> {
     let invalid = || invalid_token(token);
-    if !token.len().is_multiple_of(2) || token.len() > (KEY_BYTES_MAX + SEAL_BYTES) * 2 {
+    if token.len() > (KEY_BYTES_MAX + SEAL_BYTES) * 2 {
         return Err(invalid());
     }
-    let half = |digit: u8| char::from(digit).to_digit(16).and_then(|value| u8::try_from(value).ok());
-    let bytes: Option<Vec<u8>> =
-        token.as_bytes().as_chunks::<2>().0.iter().map(|&[high, low]| Some(half(high)? << 4 | half(low)?)).collect();
-    let bytes = bytes.ok_or_else(invalid)?;
+    let bytes = hex::decode(token).map_err(|_| invalid())?;
     let (seal, key) = bytes.split_at_checked(SEAL_BYTES).ok_or_else(invalid)?;
     let key = std::str::from_utf8(key).map_err(|_| invalid())?;
     if seal_of(list, key).to_be_bytes() == seal { Ok(key.to_owned()) } else { Err(invalid()) }

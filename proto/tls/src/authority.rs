@@ -105,15 +105,9 @@ impl Authority {
     pub fn new(seed: [u8; SEED_BYTES], since: Duration) -> Result<Self, Unmade> {
         let key = key_of(&seed, "authority")?;
         // Roots of several clusters are told apart by it.
-        let id: String = SubjectKeyIdentifier::try_from(public(key.verifying_key())?.owned_to_ref())
-            .map_err(unmade)?
-            .0
-            .as_bytes()
-            .iter()
-            .take(4)
-            .map(|byte| format!("{byte:02x}"))
-            .collect();
-        let name = Name::from_str(&format!("CN=Drydock {id},O=Drydock")).map_err(unmade)?;
+        let id = SubjectKeyIdentifier::try_from(public(key.verifying_key())?.owned_to_ref()).map_err(unmade)?;
+        let id = hex::encode(id.0.as_bytes());
+        let name = Name::from_str(&format!("CN=Drydock {id:.8},O=Drydock")).map_err(unmade)?;
         Ok(Self { seed, key, name, since })
     }
 

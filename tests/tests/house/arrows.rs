@@ -31,6 +31,7 @@ const OF_SERVICES: &[&str] = &[
     "base64",
     "croner",
     "flate2",
+    "hex",
     "jiff",
     "mail-parser",
     "md-5",
@@ -69,6 +70,7 @@ const TABLE: &[Row] = &[
         ours: &["drydock-proto", "drydock-policy"],
         others: Some(&[
             "flate2",
+            "hex",
             "prost",
             "prost-types",
             "rawzip",

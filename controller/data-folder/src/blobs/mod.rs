@@ -19,7 +19,6 @@ use std::time::{Duration, SystemTime};
 use bytes::{Bytes, BytesMut};
 use drydock_consensus::cipher::{Cipher, Mark, SealedFile};
 use drydock_kit::blobs::{BLOB_BYTES_MAX, Blob};
-use drydock_kit::hex;
 use drydock_service_io::host::blobs::BlobError;
 use futures_util::{Stream, TryStreamExt as _};
 use rustix::io::Errno;
@@ -214,7 +213,7 @@ fn digests_in(folder: &Path) -> BTreeSet<String> {
 
 /// The digest that names a blob with this hash.
 pub fn digest_of(hash: Sha256) -> String {
-    format!("{ALGORITHM}{}", hex(&hash.finalize()))
+    format!("{ALGORITHM}{}", hex::encode(hash.finalize()))
 }
 
 /// The parts of a range of a blob. Each part of a large blob is compared with its checksum. If the range is the whole blob, its digest is

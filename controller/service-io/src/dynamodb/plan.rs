@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use drydock_kit::Origin::{Aws, Gap};
-use drydock_kit::{AwsError, Scope, State, hex, refused};
+use drydock_kit::{AwsError, Scope, State, refused};
 use drydock_storage::dynamodb::commit::{Commit, TableCommit};
 use drydock_storage::dynamodb::definition::{Definition, Index, Layout};
 use drydock_storage::dynamodb::{access, adoption, lost, store};
@@ -53,7 +53,7 @@ pub(super) struct Target {
 }
 
 fn digest(text: &str) -> String {
-    hex(&Sha256::digest(text)[..12])
+    hex::encode(&Sha256::digest(text)[..12])
 }
 
 /// All controllers use the same alias, because the tokens of PartiQL's pages depend on it.

@@ -5,7 +5,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
 use drydock_kit::Origin::Aws;
 use drydock_kit::blobs::Blob;
-use drydock_kit::{Millis, hex, refused};
+use drydock_kit::{Millis, refused};
 use drydock_lambda::proto::lambda::{GetFunctionResponse, GetLayerVersionResponse, PublishLayerVersionResponse};
 use drydock_requests::Response;
 use drydock_state::row::Sealed;
@@ -25,7 +25,7 @@ pub(super) fn link() -> Link {
 /// `None` if there is no zip, no AWS port or no usable key for secrets.
 fn url(host: &dyn Host, sha256: &str, size: i64) -> Option<String> {
     let size = u64::try_from(size).ok().filter(|size| *size > 0)?;
-    let digest = format!("sha256:{}", hex(&STANDARD.decode(sha256).ok()?));
+    let digest = format!("sha256:{}", hex::encode(STANDARD.decode(sha256).ok()?));
     let grant = serde_json::to_vec(&(Blob { digest, size }, host.clock().now_ms() + VALID_MS)).ok()?;
     let token = host.vault().seal(PATH, host.seed(), &grant).ok()?;
     Some(format!("{}{PATH}{}", host.aws_url()?.trim_end_matches('/'), URL_SAFE_NO_PAD.encode(token.as_bytes())))

@@ -4,7 +4,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use drydock_kit::Origin::Gap;
 use drydock_kit::blobs::Blob;
-use drydock_kit::{hex, refused};
+use drydock_kit::refused;
 use drydock_requests::Request;
 use drydock_services::ALL;
 use drydock_state::Command;
@@ -70,7 +70,7 @@ fn set_default(fields: &mut Value, name: &str, default: Value) {
 async fn store_body(host: &dyn Host, fields: &mut Value) -> Result<(), ApiError> {
     let encoded = drydock_kit::resources::text(&fields["Body"].take());
     let body = STANDARD.decode(encoded).map_err(|_| unexpected("an object's body"))?;
-    fields["ETag"] = format!("\"{}\"", hex(&Md5::digest(&body))).into();
+    fields["ETag"] = format!("\"{}\"", hex::encode(Md5::digest(&body))).into();
     fields["Checksum"] = json!({ "ChecksumCRC32": STANDARD.encode(crc32fast::hash(&body).to_be_bytes()) });
     set_default(fields, "ContentType", json!("text/plain; charset=UTF-8"));
     let kept = host.store_blob(body.into()).await.map_err(|error| unavailable(&error))?;

@@ -3,8 +3,8 @@
 use std::fmt;
 
 use bytes::Bytes;
+use drydock_kit::AwsError;
 use drydock_kit::blobs::Blob;
-use drydock_kit::{AwsError, hex};
 use drydock_requests::{Request, answer};
 use drydock_services::ALL;
 use drydock_storage::buckets::is_version_id;
@@ -142,7 +142,7 @@ pub(crate) async fn write_object(
     body: Bytes,
 ) -> Result<(), ApiError> {
     let unstored = |error: BlobError| ApiError::Unavailable(error.to_string());
-    let e_tag = format!("\"{}\"", hex(&Md5::digest(&body)));
+    let e_tag = format!("\"{}\"", hex::encode(Md5::digest(&body)));
     let kept = host.store_blob(body).await.map_err(unstored)?;
     let request = PutObject { object, body: StoredBody { blobs: vec![kept.blob.clone()], e_tag } };
     // The controllers' own region has the buckets of all regions.

@@ -1,7 +1,6 @@
 //! Reads OTLP's export requests, in protobuf and in JSON. Only the fields that become part of a [`Span`] are declared. No IO.
 
 use std::collections::BTreeMap;
-use std::fmt::Write as _;
 
 use drydock_model::traces::span_id;
 use drydock_proto::edge::Span;
@@ -140,12 +139,7 @@ struct ArrayValue {
 /// OTLP's JSON has ids in hexadecimal, where protobuf's usual mapping has Base64.
 fn hexadecimal<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<u8>, D::Error> {
     let text = Option::<String>::deserialize(deserializer)?.unwrap_or_default();
-    let byte = |at| text.get(at..at + 2).and_then(|pair| u8::from_str_radix(pair, 16).ok());
-    (0..text.len())
-        .step_by(2)
-        .map(byte)
-        .collect::<Option<_>>()
-        .ok_or_else(|| D::Error::custom("an id isn't hexadecimal"))
+    hex::decode(text).map_err(|_| D::Error::custom("an id isn't hexadecimal"))
 }
 
 /// A number may be sent as a text.
@@ -170,16 +164,9 @@ impl AnyValue {
     }
 }
 
-fn digits(id: &[u8]) -> String {
-    id.iter().fold(String::new(), |mut text, byte| {
-        let _ = write!(text, "{byte:02x}");
-        text
-    })
-}
-
 impl SentSpan {
     fn into_span(self, service: &str) -> Result<Span, String> {
-        let id = digits(&self.span_id);
+        let id = hex::encode(&self.span_id);
         if self.trace_id.len() != 16 || self.trace_id.iter().all(|byte| *byte == 0) || span_id(&id).is_none() {
             return Err("a span needs a trace id of 16 bytes and a span id of 8 bytes, which aren't zero".to_owned());
         }
@@ -192,9 +179,9 @@ impl SentSpan {
             attributes.insert("otel.status_description".to_owned(), Value::from(status.message).to_string());
         }
         Ok(Span {
-            trace_id: digits(&self.trace_id),
+            trace_id: hex::encode(&self.trace_id),
             span_id: id,
-            parent_id: Some(digits(&self.parent_span_id)).filter(|id| span_id(id).is_some()).unwrap_or_default(),
+            parent_id: Some(hex::encode(&self.parent_span_id)).filter(|id| span_id(id).is_some()).unwrap_or_default(),
             service: service.to_owned(),
             name: format!("{:.NAME_CHARS_MAX$}", self.name),
             kind: self.kind,

@@ -5,7 +5,7 @@
 //! are a fixed mark, a digest of the value's source, and a digest that tells apart the values which derive from one source.
 
 use drydock_kit::fidelity::STAND_IN_MARK as MARK;
-use drydock_kit::{Origin, Premise, hex};
+use drydock_kit::{Origin, Premise};
 use sha2::{Digest as _, Sha256};
 
 const LETTER: char = 'x';
@@ -69,6 +69,6 @@ pub fn source(text: &str) -> Option<&str> {
 }
 
 fn padded(start: &str, seed: &str) -> String {
-    let digest = hex(&Sha256::digest(seed));
+    let digest = hex::encode(Sha256::digest(seed));
     format!("{LETTER}{start}{}", &digest[..DIGITS - start.len()])
 }

@@ -93,7 +93,7 @@ fn content(revision: &mut RevisionLocation) -> Result<String, AwsError> {
     if text.is_empty() || text.len() > CONTENT_BYTES_MAX {
         return Err(invalid(Aws, format!("The content of the AppSpec must have from 1 to {CONTENT_BYTES_MAX} bytes")));
     }
-    let digest: String = Sha256::digest(&text).iter().map(|byte| format!("{byte:02x}")).collect();
+    let digest = hex::encode(Sha256::digest(&text));
     if sha256.as_ref().is_some_and(|given| !given.eq_ignore_ascii_case(&digest)) {
         return Err(invalid(Aws, "The SHA256 hash value doesn't match the content of the AppSpec"));
     }

@@ -26,7 +26,7 @@ struct Revision {
 
 /// A digest that tells revisions apart. An AppSpec is found by its text or by its SHA-256.
 fn identity(location: &RevisionLocation) -> String {
-    let digest = |text: &str| Sha256::digest(text).iter().map(|byte| format!("{byte:02x}")).collect::<String>();
+    let digest = |text: &str| hex::encode(Sha256::digest(text));
     if let Some(object) = &location.s3_location {
         return digest(&[object.bucket(), object.key(), object.version(), object.e_tag()].join("\n"));
     }

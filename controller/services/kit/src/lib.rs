@@ -41,7 +41,6 @@ pub use advisories::{Advisory, Basis};
 pub use drydock_model::arn::Scope;
 pub use drydock_model::constraints::Violations;
 pub use drydock_model::error::{AwsError, ExceptionName, Origin, Premise};
-pub use drydock_model::ids::hex;
 pub use drydock_model::lineage::Lineage;
 pub use drydock_proto::control::ServiceProblem;
 pub use drydock_protocols::{Misfit, Model, Protocol};

@@ -5,7 +5,7 @@
 
 use drydock_kit::table::rows::set;
 use drydock_kit::table::{self, Answered, Members, typed};
-use drydock_kit::{Apply, Call, ClockShift, Document, Millis, Next, Outcome, Query, Refusal, Scope, State, Timed, hex};
+use drydock_kit::{Apply, Call, ClockShift, Document, Millis, Next, Outcome, Query, Refusal, Scope, State, Timed};
 use drydock_state::Answer;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -62,7 +62,7 @@ impl MaterialName {
 }
 
 fn material_id(key_id: &str, source: &[u8]) -> String {
-    hex(&Sha256::digest([key_id.as_bytes(), source].concat()))
+    hex::encode(Sha256::digest([key_id.as_bytes(), source].concat()))
 }
 
 impl KeyMaterial {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use drydock_kit::{Scope, hex};
+use drydock_kit::Scope;
 use drydock_model::arn::partition;
 use drydock_proto::json::WireEnum as _;
 use sha2::{Digest as _, Sha256};
@@ -22,7 +22,7 @@ pub(crate) fn is_retired(name: &str) -> bool {
 /// Each runtime has one version here, whose id follows from the runtime's name.
 #[must_use]
 pub fn version(scope: &Scope, runtime: Runtime) -> RuntimeVersionConfig {
-    let id = hex(&Sha256::digest(name(runtime)));
+    let id = hex::encode(Sha256::digest(name(runtime)));
     let arn = format!("arn:{}:lambda:{}::runtime:{id}", partition(&scope.region), scope.region);
     RuntimeVersionConfig { runtime_version_arn: Some(arn), error: None }
 }

@@ -6,7 +6,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use drydock_kit::Origin::Aws;
 use drydock_kit::pattern::millionths;
-use drydock_kit::{AwsError, Document, SCHEMA_KEPT_DATA, hex, refused};
+use drydock_kit::{AwsError, Document, SCHEMA_KEPT_DATA, refused};
 use md5::{Digest as _, Md5};
 use serde_json::{Value, json};
 use sha2::Sha256;
@@ -38,7 +38,7 @@ impl MessagePayload {
 
     /// The id for content-based deduplication.
     pub(crate) fn content_id(&self) -> String {
-        hex(&Sha256::digest(&self.body))
+        hex::encode(Sha256::digest(&self.body))
     }
 }
 
@@ -116,7 +116,7 @@ fn read_attribute(given: &Value) -> Result<PayloadAttribute, String> {
 }
 
 pub(crate) fn md5(bytes: impl AsRef<[u8]>) -> String {
-    hex(&Md5::digest(bytes))
+    hex::encode(Md5::digest(bytes))
 }
 
 /// The digest of attributes, or `None` if there are none.

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use drydock_kit::hex;
 use serde_json::{Value, json};
 use sha2::Digest as _;
 
@@ -217,11 +216,11 @@ fn call(environment: &Environment, name: &str, arguments: &[Value]) -> Option<Va
 
 fn hash(text: &str, algorithm: &str) -> Option<String> {
     Some(match algorithm {
-        "MD5" => hex(&<md5::Md5 as md5::Digest>::digest(text)),
-        "SHA-1" => hex(&sha1_smol::Sha1::from(text).digest().bytes()),
-        "SHA-256" => hex(&sha2::Sha256::digest(text)),
-        "SHA-384" => hex(&sha2::Sha384::digest(text)),
-        "SHA-512" => hex(&sha2::Sha512::digest(text)),
+        "MD5" => hex::encode(<md5::Md5 as md5::Digest>::digest(text)),
+        "SHA-1" => hex::encode(sha1_smol::Sha1::from(text).digest().bytes()),
+        "SHA-256" => hex::encode(sha2::Sha256::digest(text)),
+        "SHA-384" => hex::encode(sha2::Sha384::digest(text)),
+        "SHA-512" => hex::encode(sha2::Sha512::digest(text)),
         _ => return None,
     })
 }

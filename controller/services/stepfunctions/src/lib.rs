@@ -38,7 +38,7 @@ pub use calls::{StopExecution, waiting_task};
 use drydock_kit::taggable::Taggable;
 use drydock_kit::{
     Apply, AwsError, ClockShift, DocumentKind, Integration, Outcome, Query, SCHEMA_KEPT_DATA, SCHEMA_STRICTER, Service,
-    ServiceProblem, Timer, apply_message, hex,
+    ServiceProblem, Timer, apply_message,
 };
 use drydock_state::event::Event;
 use drydock_state::query::component::{Category, Component, Flow};
@@ -170,7 +170,7 @@ impl Failure {
 
 /// 32 hexadecimal digits that don't give the text away.
 fn digest(text: &str) -> String {
-    hex(&Sha256::digest(text)[..16])
+    hex::encode(&Sha256::digest(text)[..16])
 }
 
 /// The name at the end of an ARN.

@@ -2,7 +2,6 @@
 //! accepts it, none is stored, and it ends with the key.
 
 use ctutils::CtEq as _;
-use drydock_kit::hex;
 use drydock_service_io::host::caller::Caller;
 use drydock_state::Millis;
 use hmac::{Hmac, KeyInit as _, Mac as _};
@@ -14,7 +13,7 @@ use super::Port;
 pub(super) fn pass(purpose: &str, user: &str, secret: &str, until: Millis) -> Option<String> {
     let mut mac = Hmac::<Sha256>::new_from_slice(format!("{purpose} {secret}").as_bytes()).ok()?;
     mac.update(format!("{user}/{until}").as_bytes());
-    Some(format!("{user}/{until}/{}", hex(&mac.finalize().into_bytes())))
+    Some(format!("{user}/{until}/{}", hex::encode(mac.finalize().into_bytes())))
 }
 
 /// The holder of a valid pass.

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use drydock_kit::authorization::Permission;
 use drydock_kit::blobs::BLOB_BYTES_MAX;
-use drydock_kit::hex;
 use drydock_proto::control::assets_server::Assets;
 use drydock_proto::control::{AssetLocation, PrepareAssetResponse, UploadAssetRequest, UploadAssetResponse};
 use drydock_service_io::host::blobs::{BlobError, Kept};
@@ -76,7 +75,7 @@ impl AssetsApi {
             return Err(wrong_size());
         }
         let kept = self.core.keep_blob(incoming, None).await.map_err(not_stored)?;
-        Ok((kept, format!("\"{}\"", hex(&checksum.finalize()))))
+        Ok((kept, format!("\"{}\"", hex::encode(checksum.finalize()))))
     }
 }
 

@@ -5,8 +5,7 @@ use std::collections::BTreeSet;
 use axum::body::{Body, to_bytes};
 use axum::http::StatusCode;
 use axum::response::Response;
-use drydock_aws_http::header;
-use drydock_kit::hex;
+use drydock_aws_http::{header};
 use drydock_service_io::storage::images::image_id;
 use drydock_storage::blobs::MANIFEST_BYTES_MAX;
 use serde_json::{Value, json};
@@ -42,7 +41,7 @@ pub(super) async fn put(asked: &RegistryRequest<'_>, reference: &str, body: Body
     match asked.repository.ask("PutImage", members).await {
         Err(error) if error.exception() != "ImageAlreadyExistsException" => Err(error.into()),
         _ => {
-            let mut response = asked.created("manifests", &format!("sha256:{}", hex(&Sha256::digest(&bytes))));
+            let mut response = asked.created("manifests", &format!("sha256:{}", hex::encode(Sha256::digest(&bytes))));
             // Without this header, clients keep a list of the subject's referrers under a tag.
             let whole: Value = serde_json::from_str(text).unwrap_or_default();
             if let Some(subject) = whole["subject"]["digest"].as_str().and_then(|digest| digest.parse().ok()) {

@@ -7,9 +7,8 @@ use axum::http::HeaderMap;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
-use drydock_aws_http::failure::Failure;
-use drydock_aws_http::header;
-use drydock_kit::hex;
+use drydock_aws_http::failure::{Failure};
+use drydock_aws_http::{header};
 use drydock_wire::s3::checksum::Sum;
 use md5::Md5;
 use serde_json::{Map, Value, json};
@@ -148,7 +147,7 @@ impl Payload {
         };
         let md5 = self.md5.finalize();
         if let Some(said) = self.said_md5.filter(|said| said[..] != md5[..]) {
-            let expected = if operation == "UploadPart" { STANDARD.encode(said) } else { hex(&said) };
+            let expected = if operation == "UploadPart" { STANDARD.encode(said) } else { hex::encode(said) };
             let failure = refused("BadDigest", "The Content-MD5 you specified did not match what we received.");
             return Err(failure.with("ExpectedDigest", expected).with("CalculatedDigest", STANDARD.encode(md5)));
         }
@@ -163,7 +162,7 @@ impl Payload {
             }
             members.insert(format!("Checksum{name}"), json!(text));
         }
-        Ok((format!("\"{}\"", hex(&md5)), members))
+        Ok((format!("\"{}\"", hex::encode(md5)), members))
     }
 }
 
@@ -171,9 +170,9 @@ impl Payload {
 pub(super) fn etag_of_parts<'a>(etags: impl Iterator<Item = &'a str>) -> String {
     let (mut md5, mut count) = (Md5::new(), 0);
     for etag in etags.map(|etag| etag.trim_matches('"')) {
-        let byte = |at: usize| u8::from_str_radix(etag.get(at..at + 2)?, 16).ok();
-        md5.update((0..etag.len()).step_by(2).filter_map(byte).collect::<Vec<_>>());
+        // An ETag that isn't hexadecimal is no part's, so its request will be refused.
+        md5.update(hex::decode(etag).unwrap_or_default());
         count += 1;
     }
-    format!("\"{}-{count}\"", hex(&md5.finalize()))
+    format!("\"{}-{count}\"", hex::encode(md5.finalize()))
 }

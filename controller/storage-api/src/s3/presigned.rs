@@ -12,7 +12,7 @@ use base64::engine::general_purpose::STANDARD;
 use drydock_aws_http::failure::Failure;
 use drydock_aws_http::header;
 use drydock_kit::Origin::Aws;
-use drydock_kit::{AwsError, Millis, hex, refused, timestamp};
+use drydock_kit::{AwsError, Millis, refused, timestamp};
 use drydock_service_io::host::caller::Caller;
 use drydock_wire::limits::AWS_SIGNATURE_SKEW_MAX;
 use drydock_wire::{scope, signature};
@@ -74,7 +74,7 @@ impl Claim {
         for part in scope.split('/').chain([self.text.as_str()]) {
             key = Hmac::<Sha256>::new_from_slice(&key).ok()?.chain_update(part).finalize().into_bytes().to_vec();
         }
-        Some(hex(&key))
+        Some(hex::encode(key))
     }
 
     pub(super) fn mismatch(&self) -> AwsError {
@@ -228,7 +228,7 @@ impl<'a> Url<'a> {
         let names: BTreeSet<&str> = signed.split(';').collect();
         let canonical = self.canonical_request(&names);
         let scope = claim.scope.as_deref().unwrap_or("");
-        claim.text = format!("{ALGORITHM}\n{date}\n{scope}\n{}", hex(&Sha256::digest(&canonical)));
+        claim.text = format!("{ALGORITHM}\n{date}\n{scope}\n{}", hex::encode(Sha256::digest(&canonical)));
         claim.canonical_request = Some(canonical);
         let needs_signature =
             |name: &&str| *name == "host" || (route::is_amz(name) && *name != SIGNED && *name != "x-amz-cf-id");

@@ -14,11 +14,7 @@ use crate::{PACKAGE, json};
 pub(super) fn digest(operation: &str, request: &Value) -> String {
     let mut request = request.clone();
     request.sort_all_objects();
-    Sha256::digest(format!("{operation} {request}"))[..12]
-        .iter()
-        .map(|byte| format!("{byte:02x}"))
-        .collect::<Vec<_>>()
-        .concat()
+    hex::encode(&Sha256::digest(format!("{operation} {request}"))[..12])
 }
 
 /// The results of a step's calls, by the digests of the calls.

@@ -2,7 +2,6 @@
 //! which fail where indexing would panic.
 
 use drydock_kit::Origin::{self, Aws, Gap};
-use drydock_kit::hex;
 use drydock_kit::resources::{entries, items};
 use drydock_kit::table::Members;
 use serde_json::{Value, json};
@@ -203,7 +202,7 @@ pub(super) fn ascii(json: &str) -> String {
 
 pub(super) fn digest(value: &Value) -> String {
     let text = value.as_str().map_or_else(|| ascii(&value.to_string()), str::to_owned);
-    hex(&sha1_smol::Sha1::from(text).digest().bytes())
+    hex::encode(sha1_smol::Sha1::from(text).digest().bytes())
 }
 
 /// A logical id that changes with a value.

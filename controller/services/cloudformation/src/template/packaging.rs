@@ -1,6 +1,5 @@
 //! Finds the local files that a template names, and points the template at their uploaded copies, as `aws cloudformation package` does.
 
-use drydock_kit::hex;
 use drydock_kit::resources::{entries, text};
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
@@ -47,7 +46,7 @@ impl Artifact {
     /// The key for an uploaded artifact. It changes with the content, so that the stack sees an update.
     #[must_use]
     pub fn key_for(content: &[u8]) -> String {
-        hex(&Sha256::digest(content))
+        hex::encode(Sha256::digest(content))
     }
 
     fn location(&self, bucket: &str, key: &str) -> Value {

@@ -5,7 +5,7 @@ use base64::engine::general_purpose::STANDARD;
 use drydock_kit::Origin::{Aws, Gap};
 use drydock_kit::functions::{Invocation, PAYLOAD_BYTES_MAX};
 use drydock_kit::table::{creator, typed};
-use drydock_kit::{Actor, AwsError, Millis, Scope, State, hex};
+use drydock_kit::{Actor, AwsError, Millis, Scope, State};
 use drydock_model::requests::logs as requests;
 use drydock_policy::Arn;
 use drydock_proto::agent::LogEvent;
@@ -212,7 +212,7 @@ impl Subscription {
                     .request()
             }
             Target::Kinesis => {
-                let key = hex(&Md5::digest(format!("{}:{partition}", self.actor.source)));
+                let key = hex::encode(Md5::digest(format!("{}:{partition}", self.actor.source)));
                 json!({ "StreamARN": self.destination(), "PartitionKey": key, "Data": data })
             }
             Target::Firehose(name) => json!({ "DeliveryStreamName": name, "Record": { "Data": data } }),

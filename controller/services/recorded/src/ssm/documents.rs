@@ -5,7 +5,7 @@ use drydock_kit::resources::{self, entries};
 use drydock_kit::table::rows::set;
 use drydock_kit::table::template::text;
 use drydock_kit::table::{Answered, Members, Records};
-use drydock_kit::{AwsError, Query, hex, refused};
+use drydock_kit::{AwsError, Query, refused};
 use drydock_yaml::Options;
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
@@ -99,7 +99,7 @@ pub(super) fn describe(records: &Records<'_>, request: &Members) -> Answered {
     let mut description = records.shown(&DOCUMENT, &document);
     description.extend(set(json!({
         "SchemaVersion": content.get("schemaVersion").map(resources::text), "Description": content["description"].as_str(),
-        "Hash": hex(&Sha256::digest(text(&document.members, "Content"))), "HashType": "Sha256",
+        "Hash": hex::encode(Sha256::digest(text(&document.members, "Content"))), "HashType": "Sha256",
         "Parameters": parameters.collect::<Vec<_>>(),
     })));
     Ok(set(json!({ "Document": description })))

@@ -2,7 +2,7 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use drydock_kit::{Apply, AwsError, Origin, hex, refused, shards, table};
+use drydock_kit::{Apply, AwsError, Origin, refused, shards, table};
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
@@ -67,7 +67,7 @@ pub(super) fn publish(apply: &mut Apply<'_>, table: &Definition, key: &str, imag
         if let Some(precision) = destination.get(PRECISION) {
             record["dynamodb"][PRECISION] = precision.clone();
         }
-        let partition_key = hex(&Sha256::digest(key)[..16]).to_uppercase();
+        let partition_key = hex::encode_upper(&Sha256::digest(key)[..16]);
         let data = STANDARD.encode(with_images(record, images, BOTH_IMAGES));
         let request = json!({ "StreamARN": destination["StreamArn"], "PartitionKey": partition_key, "Data": data });
         // As on AWS, a stream that is gone or refuses the record doesn't fail the item's write.

@@ -76,7 +76,7 @@ impl Manifest {
         let artifact_type = read.artifact_type.or_else(|| read.config.as_ref()?.media_type.clone());
         let parts = read.config.into_iter().chain(read.layers.into_iter().flatten());
         let blobs = parts.filter(|part| part.urls.as_ref().is_none_or(Vec::is_empty));
-        let digits: String = Sha256::digest(text).iter().map(|byte| format!("{byte:02x}")).collect();
+        let digits = hex::encode(Sha256::digest(text));
         Ok(Self {
             text: text.to_owned(),
             digest: format!("sha256:{digits}"),

@@ -7,7 +7,7 @@ use drydock_kit::table::changes::RESOURCE_BYTES_MAX;
 use drydock_kit::table::rows::{set, some, text, typed};
 use drydock_kit::table::template::at;
 use drydock_kit::table::{Answered, Change, Decided, Members, Records, Row, make};
-use drydock_kit::{AwsError, Leader, SCHEMA_KEPT_DATA, hex, refused};
+use drydock_kit::{AwsError, Leader, SCHEMA_KEPT_DATA, refused};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
@@ -183,7 +183,7 @@ pub(super) fn malformed_policy() -> AwsError {
 
 /// A name of 32 digits for a text.
 pub(super) fn digest(text: &str) -> String {
-    format!("{:.32}", hex(&Sha256::digest(text)))
+    format!("{:.32}", hex::encode(Sha256::digest(text)))
 }
 
 /// Gives an id to each rule that has none. The id follows from the rule, so putting the same rules again changes nothing.
