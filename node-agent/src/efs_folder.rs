@@ -9,6 +9,7 @@ use std::{fs, io};
 use drydock_model::placement::{EFS_DATA, EFS_FOLDER, EFS_PARTIAL};
 use drydock_proto::ecs::Attribute;
 use tokio::sync::Mutex;
+use walkdir::WalkDir;
 
 use crate::attributes::attribute;
 use crate::identity::random_hex;
@@ -66,9 +67,7 @@ fn list(folder: &Path) -> io::Result<Vec<Attribute>> {
     }
     directories.sort();
     let newest_first = directories.into_iter().rev().map(|(_, name)| name);
-    // A container can make a directory that the agent may not read.
-    let mut filled = newest_first
-        .filter(|name| adoption::is_unfinished(folder, name) || has_data(folder.join(name)).unwrap_or(true));
+    let mut filled = newest_first.filter(|name| adoption::is_unfinished(folder, name) || has_data(&folder.join(name)));
     let mut attributes = vec![attribute(EFS_FOLDER, Some(&id))];
     for name in filled.by_ref().take(FILE_SYSTEMS_MAX) {
         attributes.push(attribute(&format!("{EFS_DATA}{name}"), Some(&id)));
@@ -103,20 +102,10 @@ fn identify(folder: &Path) -> io::Result<String> {
 }
 
 /// Empty directories are no data, because every mount creates its root directory.
-fn has_data(file_system: PathBuf) -> io::Result<bool> {
-    let mut pending = vec![file_system];
-    let mut directories = 0;
-    while let Some(directory) = pending.pop() {
-        for entry in fs::read_dir(directory)? {
-            let entry = entry?;
-            directories += 1;
-            if !entry.file_type()?.is_dir() || directories > DIRECTORIES_MAX {
-                return Ok(true);
-            }
-            pending.push(entry.path());
-        }
-    }
-    Ok(false)
+fn has_data(file_system: &Path) -> bool {
+    let mut entries = WalkDir::new(file_system).min_depth(1).into_iter().enumerate();
+    // A container can make a directory that the agent may not read.
+    entries.any(|(index, entry)| index == DIRECTORIES_MAX || !entry.is_ok_and(|entry| entry.file_type().is_dir()))
 }
 
 #[cfg(test)]

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use drydock_model::zip::{self, UNPACKED_BYTES_MAX};
 use regex::Regex;
+use walkdir::WalkDir;
 
 use super::aws::Cloud;
 
@@ -30,14 +31,9 @@ fn matcher(pattern: &str, end: &str) -> Result<Regex, String> {
 }
 
 /// The files at or below a path. Links to folders below the path aren't followed.
-fn walk(start: PathBuf) -> io::Result<Vec<PathBuf>> {
-    let (mut folders, mut files) = if start.is_dir() { (vec![start], Vec::new()) } else { (Vec::new(), vec![start]) };
-    while let Some(folder) = folders.pop() {
-        for entry in std::fs::read_dir(folder)? {
-            let entry = entry?;
-            (if entry.file_type()?.is_dir() { &mut folders } else { &mut files }).push(entry.path());
-        }
-    }
+fn walk(start: &Path) -> io::Result<Vec<PathBuf>> {
+    let paths = WalkDir::new(start).into_iter().map(|entry| Ok(entry?.into_path()));
+    let mut files = if start.is_dir() { paths.collect::<io::Result<_>>()? } else { vec![start.to_owned()] };
     files.retain(|path| path.is_file());
     files.sort();
     Ok(files)
@@ -59,7 +55,7 @@ impl Selection {
                 Path::new(&pattern).iter().take_while(|part| !part.to_string_lossy().contains(['*', '?'])).collect();
             let included = matcher(&pattern, if pattern.contains(['*', '?']) { "" } else { ".*" })?;
             let start = self.base.join(fixed);
-            for path in walk(start.clone()).map_err(|error| format!("{} can't be read: {error}", start.display()))? {
+            for path in walk(&start).map_err(|error| format!("{} can't be read: {error}", start.display()))? {
                 let name = self.relative(&path);
                 if included.is_match(&name) && !excluded.iter().any(|pattern| pattern.is_match(&name)) {
                     let own = name.rsplit('/').next().filter(|_| self.is_flat).unwrap_or(name.trim_start_matches('/'));

@@ -14,6 +14,7 @@ use protox::prost_reflect::{
     DescriptorPool, DynamicMessage, EnumDescriptor, MessageDescriptor, MethodDescriptor, ReflectMessage as _,
     ServiceDescriptor, Value,
 };
+use walkdir::WalkDir;
 
 /// Packages whose messages have no JSON form: none but Drydock itself reads them. All others are AWS's or people's.
 const INNER_PACKAGES: [&str; 7] = [
@@ -126,16 +127,10 @@ fn descriptors(compiler: &protox::Compiler) -> Vec<u8> {
 }
 
 fn protos(folder: &Path) -> std::io::Result<Vec<PathBuf>> {
-    let mut found = Vec::new();
-    for entry in std::fs::read_dir(folder)? {
-        let path = entry?.path();
-        if path.is_dir() {
-            found.extend(protos(&path)?);
-        } else if path.extension().is_some_and(|extension| extension == "proto") {
-            found.push(path);
-        }
-    }
-    found.sort();
+    let paths =
+        WalkDir::new(folder).follow_links(true).sort_by_file_name().into_iter().map(|entry| Ok(entry?.into_path()));
+    let mut found = paths.collect::<std::io::Result<Vec<_>>>()?;
+    found.retain(|path| path.extension().is_some_and(|extension| extension == "proto"));
     Ok(found)
 }
 

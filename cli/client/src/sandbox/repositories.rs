@@ -5,6 +5,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
+use walkdir::{DirEntry, WalkDir};
+
 use crate::failure::Failure;
 use crate::local_cluster;
 
@@ -57,18 +59,13 @@ impl Parts {
 
 /// Git's folders in these folders and below them. Installed packages have none.
 fn git_folders(tops: &[PathBuf]) -> Vec<PathBuf> {
-    let (mut pending, mut found) = (tops.to_vec(), Vec::new());
-    while let Some(folder) = pending.pop() {
-        let all = fs::read_dir(folder).into_iter().flatten().flatten();
-        for entry in all.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir())) {
-            match entry.file_name().to_str() {
-                Some(".git") => found.push(entry.path()),
-                Some("node_modules" | "site-packages") => {}
-                _ => pending.push(entry.path()),
-            }
-        }
-    }
-    found
+    let is_searched = |entry: &DirEntry| {
+        let is_in_git = entry.depth() > 1 && entry.path().parent().is_some_and(|parent| parent.ends_with(".git"));
+        let has_packages = matches!(entry.file_name().to_str(), Some("node_modules" | "site-packages"));
+        entry.file_type().is_dir() && !is_in_git && !has_packages
+    };
+    let folders = tops.iter().flat_map(|top| WalkDir::new(top).min_depth(1).into_iter().filter_entry(is_searched));
+    folders.flatten().filter(|folder| folder.file_name() == ".git").map(DirEntry::into_path).collect()
 }
 
 pub(super) fn entries(folder: &Path) -> impl Iterator<Item = PathBuf> + use<> {

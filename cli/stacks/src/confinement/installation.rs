@@ -13,6 +13,7 @@ use std::path::{Path, PathBuf};
 use drydock_client::failure::Failure;
 use drydock_client::sandbox::Repositories;
 use regex::Regex;
+use walkdir::WalkDir;
 
 use crate::files;
 
@@ -43,15 +44,14 @@ fn variable(name: &str) -> Option<PathBuf> {
     std::env::var_os(name).filter(|value| !value.is_empty()).and_then(|value| std::path::absolute(value).ok())
 }
 
-fn link_targets(folder: &Path, depth: usize, found: &mut Vec<PathBuf>) {
-    for path in files::list(folder).into_iter().flatten() {
-        if path.is_symlink() {
-            found.push(path.clone());
-        }
-        if depth > 1 && path.is_dir() {
-            link_targets(&path, depth - 1, found);
-        }
-    }
+/// The links in a mirror of providers, including those that dangle or lead in a circle.
+fn links_in(mirror: &Path) -> impl Iterator<Item = PathBuf> + use<> {
+    let entries = WalkDir::new(mirror).follow_links(true).min_depth(1).max_depth(MIRROR_DEPTH).sort_by_file_name();
+    let paths = entries.into_iter().filter_map(|entry| match entry {
+        Ok(entry) => Some(entry.into_path()),
+        Err(error) => error.path().filter(|_| error.depth() > 0).map(Path::to_owned),
+    });
+    paths.filter(|path| path.is_symlink())
 }
 
 impl Installation {
@@ -65,7 +65,7 @@ impl Installation {
         let is_own = |path: &PathBuf| !repositories.controls(path);
         found.providers.retain(is_own);
         for folder in found.providers.clone().iter().map(PathBuf::as_path).chain([cache]) {
-            link_targets(folder, MIRROR_DEPTH, &mut found.providers);
+            found.providers.extend(links_in(folder));
         }
         found.providers =
             found.providers.iter().filter(|path| is_own(path)).filter_map(|path| repositories.trusted(path)).collect();

@@ -1,9 +1,9 @@
 //! Packs local files, and uploads them to the cluster's S3.
 
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::Read as _;
 use std::os::unix::fs::PermissionsExt as _;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use drydock_client::client::{Client, Kind, refused};
 use drydock_client::failure::Failure;
@@ -11,6 +11,7 @@ use drydock_proto::control::assets_client::AssetsClient;
 use drydock_proto::control::{AssetLocation, UploadAssetRequest};
 use tonic::transport::Channel;
 use tonic::{Extensions, Request, Status};
+use walkdir::WalkDir;
 
 use super::source::wrong;
 
@@ -18,7 +19,7 @@ use super::source::wrong;
 const ASSET_BYTES_MAX: usize = 1 << 30;
 /// Files and folders of an asset. More are refused.
 const ENTRIES_MAX: usize = 200_000;
-/// Levels of folders. More are refused, because they usually come from a link that leads in a circle.
+/// Levels of folders. More are refused.
 const DEPTH_MAX: usize = 32;
 /// Bytes of one message of an upload.
 const PART_BYTES: usize = 1 << 20;
@@ -29,50 +30,40 @@ struct ZipEntry {
     content: Vec<u8>,
 }
 
-/// The files of an asset, while they are collected.
-#[derive(Default)]
-struct Archive {
-    files: Vec<ZipEntry>,
-    entries: usize,
-    bytes: usize,
-}
-
-impl Archive {
-    fn add_folder(&mut self, folder: &Path, prefix: &str) -> Result<(), Failure> {
-        if prefix.matches('/').count() > DEPTH_MAX {
-            return Err(wrong(folder, format!("folders are nested more than {DEPTH_MAX} levels deep")));
-        }
-        for entry in fs::read_dir(folder).map_err(|error| wrong(folder, error))? {
-            let entry = entry.map_err(|error| wrong(folder, error))?;
-            let path = entry.path();
-            // Package managers leave dangling links, and the CDK skips them too.
-            if path.exists() || !path.is_symlink() {
-                self.add(&path, prefix)?;
-            }
-        }
-        Ok(())
-    }
-
-    fn add(&mut self, path: &Path, prefix: &str) -> Result<(), Failure> {
-        self.entries += 1;
-        if self.entries > ENTRIES_MAX {
+/// The files at or below a path.
+fn collect(top: &Path) -> Result<Vec<ZipEntry>, Failure> {
+    let (mut files, mut bytes) = (Vec::new(), 0);
+    // Package managers leave dangling links, and the CDK skips them too.
+    let is_dangling = |error: &walkdir::Error| {
+        error.depth() > 0 && error.path().is_some_and(|path| path.is_symlink() && !path.exists())
+    };
+    let entries = WalkDir::new(top).follow_links(true).min_depth(top.is_dir().into()).into_iter();
+    for (index, entry) in entries.filter(|entry| !entry.as_ref().is_err_and(is_dangling)).enumerate() {
+        let entry = entry.map_err(|error| unreadable(top, &error))?;
+        let path = entry.path();
+        if index == ENTRIES_MAX {
             return Err(wrong(path, format!("an asset can have at most {ENTRIES_MAX} files and folders")));
         }
-        let metadata = fs::metadata(path).map_err(|error| wrong(path, error))?;
-        let name =
-            path.file_name().and_then(|name| name.to_str()).ok_or_else(|| wrong(path, "the name isn't in UTF-8"))?;
-        if metadata.is_dir() {
-            return self.add_folder(path, &format!("{prefix}{name}/"));
+        let name: PathBuf = path.iter().skip(path.iter().count() - entry.depth().max(1)).collect();
+        let name = name.to_str().ok_or_else(|| wrong(path, "the name isn't in UTF-8"))?.to_owned();
+        let metadata = entry.metadata().map_err(|error| unreadable(top, &error))?;
+        if metadata.is_dir() && entry.depth() > DEPTH_MAX {
+            return Err(wrong(path, format!("folders are nested more than {DEPTH_MAX} levels deep")));
         }
         if metadata.is_file() {
-            let content = read_at_most(path, ASSET_BYTES_MAX - self.bytes)?;
+            let content = read_at_most(path, ASSET_BYTES_MAX - bytes)?;
             // The zip must not depend on the umask of the machine.
             let mode = if metadata.permissions().mode() & 0o111 == 0 { 0o100_644 } else { 0o100_755 };
-            self.bytes += content.len();
-            self.files.push(ZipEntry { name: format!("{prefix}{name}"), mode, content });
+            bytes += content.len();
+            files.push(ZipEntry { name, mode, content });
         }
-        Ok(())
     }
+    Ok(files)
+}
+
+fn unreadable(top: &Path, error: &walkdir::Error) -> Failure {
+    let path = error.path().unwrap_or(top);
+    error.io_error().map_or_else(|| wrong(path, "the link leads in a circle"), |cause| wrong(path, cause))
 }
 
 fn read_at_most(path: &Path, limit: usize) -> Result<Vec<u8>, Failure> {
@@ -92,14 +83,9 @@ pub(super) fn read(path: &Path) -> Result<Vec<u8>, Failure> {
 
 /// A zip of a folder's contents, or of one file. Links are followed. The same files always give the same bytes.
 pub(super) fn zip(path: &Path) -> Result<Vec<u8>, Failure> {
-    let mut archive = Archive::default();
-    if path.is_dir() {
-        archive.add_folder(path, "")?;
-    } else {
-        archive.add(path, "")?;
-    }
+    let files = collect(path)?;
     let mut entries: Vec<_> =
-        archive.files.iter().map(|file| (file.name.as_str(), file.mode, file.content.as_slice())).collect();
+        files.iter().map(|file| (file.name.as_str(), file.mode, file.content.as_slice())).collect();
     entries.sort_by_key(|(name, ..)| *name);
     drydock_model::zip::write(&entries).map_err(|error| wrong(path, error))
 }
@@ -150,6 +136,7 @@ fn messages(location: AssetLocation, content: &[u8]) -> Vec<UploadAssetRequest> 
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
     use std::os::unix::fs::symlink;
 
     use drydock_model::zip::Kind;
@@ -186,6 +173,17 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         assert!(zip(&folder.path().join("missing")).is_err());
         symlink(".", folder.path().join("circle")).unwrap();
+        assert!(zip(folder.path()).unwrap_err().to_string().contains("circle: the link leads in a circle"));
+    }
+
+    #[test]
+    fn the_depth_of_folders_is_limited() {
+        let folder = tempfile::tempdir().unwrap();
+        let deepest = folder.path().join("a/".repeat(DEPTH_MAX));
+        fs::create_dir_all(&deepest).unwrap();
+        fs::write(deepest.join("file"), "text").unwrap();
+        assert_eq!(listing(folder.path()), [format!("{}file 644 text", "a/".repeat(DEPTH_MAX))]);
+        fs::create_dir(deepest.join("b")).unwrap();
         assert!(zip(folder.path()).unwrap_err().to_string().contains("levels deep"));
     }
 }

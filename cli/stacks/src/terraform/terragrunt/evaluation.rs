@@ -11,6 +11,7 @@ use drydock_client::programs;
 use drydock_stand_ins::{Invention, Need, plain_value};
 use serde::Deserialize;
 use serde_json::Value;
+use walkdir::WalkDir;
 
 use super::rewrite::{self, EDITED_FILE, EMPTY_UNIT, Gap, MARKS_FOLDER, OUTPUTS_FILE, Setting, VALUES_FILE};
 use super::tree::{Entry, RESULT_FILE, Tree};
@@ -77,23 +78,21 @@ fn configuration_files(repository: &Path, excluded: &[&Path]) -> Result<Vec<Path
     // A folder that can't be read has nothing that Terragrunt could use.
     let above = repository.ancestors().skip(1).flat_map(files::list).flatten();
     let mut found: Vec<_> = above.filter(is_configuration).collect();
-    let mut pending = vec![repository.to_owned()];
-    for _ in 0..FOLDERS_MAX {
-        let Some(folder) = pending.pop() else { return Ok(found) };
-        for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
-            let path = entry.path();
-            if is_configuration(&path) {
-                found.push(path);
-            } else if entry.file_type().is_ok_and(|kind| kind.is_dir())
-                && !SKIPPED_NAMES.contains(&&*files::name(&path))
-                && !SKIPPED_MARKERS.iter().any(|name| path.join(name).exists())
-                && !excluded.contains(&path.as_path())
-            {
-                pending.push(path);
-            }
+    let is_skipped = |folder: &Path| {
+        SKIPPED_NAMES.contains(&&*files::name(folder))
+            || SKIPPED_MARKERS.iter().any(|name| folder.join(name).exists())
+            || excluded.contains(&folder)
+    };
+    let entries = WalkDir::new(repository).min_depth(1).into_iter();
+    let mut folders = 1;
+    for entry in entries.filter_entry(|entry| !(entry.file_type().is_dir() && is_skipped(entry.path()))).flatten() {
+        folders += usize::from(entry.file_type().is_dir());
+        if folders > FOLDERS_MAX {
+            return Err(wrong(repository, format!("the repository has more than {FOLDERS_MAX} folders")));
         }
+        found.extend(Some(entry.into_path()).filter(is_configuration));
     }
-    Err(wrong(repository, format!("the repository has more than {FOLDERS_MAX} folders")))
+    Ok(found)
 }
 
 pub(super) struct Evaluator<'a> {

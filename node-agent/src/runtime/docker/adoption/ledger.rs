@@ -8,6 +8,8 @@ use std::io;
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 
+use walkdir::WalkDir;
+
 const FOLDER: &str = ".adoption";
 
 #[derive(Debug, Clone)]
@@ -36,7 +38,7 @@ impl Ledger {
         fs::create_dir_all(&draft)?;
         for entry in fs::read_dir(&self.root)? {
             let entry = entry?;
-            if has_only_folders(&entry)? {
+            if has_only_folders(&entry.path())? {
                 fs::create_dir_all(draft.join(entry.file_name()))?;
             }
         }
@@ -77,17 +79,12 @@ impl Ledger {
 }
 
 /// Whether this could be a folder that only the agent has written to. The agent creates the root directories of EFS's access points.
-fn has_only_folders(entry: &fs::DirEntry) -> io::Result<bool> {
-    if !entry.file_type()?.is_dir() {
-        return Ok(false);
-    }
-    let children = match fs::read_dir(entry.path()) {
-        Err(error) if error.kind() == io::ErrorKind::PermissionDenied => return Ok(false),
-        children => children?,
-    };
-    for child in children {
-        if !has_only_folders(&child?)? {
-            return Ok(false);
+fn has_only_folders(path: &Path) -> io::Result<bool> {
+    for entry in WalkDir::new(path).follow_root_links(false) {
+        match entry.map_err(io::Error::from) {
+            Ok(entry) if entry.file_type().is_dir() => {}
+            Err(error) if error.kind() != io::ErrorKind::PermissionDenied => return Err(error),
+            _ => return Ok(false),
         }
     }
     Ok(true)
