@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use drydock_explain::findings::{self, describe, impact, in_short, label};
 use drydock_proto::control::{Finding, FindingResource, Verdict};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Value, json};
 
 use super::summary::{Outcome, Summary};
@@ -106,13 +107,7 @@ pub(super) fn in_file(finding: &Finding) -> Option<&FindingResource> {
 }
 
 fn uri(file: &str) -> String {
-    let mut uri = if Path::new(file).is_absolute() { "file://" } else { "" }.to_owned();
-    for byte in file.trim_start_matches("./").bytes() {
-        if byte.is_ascii_alphanumeric() || b"/-._~".contains(&byte) {
-            uri.push(byte.into());
-        } else {
-            uri += &format!("%{byte:02X}");
-        }
-    }
-    uri
+    const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'/').remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+    let scheme = if Path::new(file).is_absolute() { "file://" } else { "" };
+    format!("{scheme}{}", utf8_percent_encode(file.trim_start_matches("./"), ESCAPED))
 }

@@ -5,6 +5,8 @@
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
+use url::Url;
+
 /// Characters of a name that a refusal repeats.
 const NAME_CHARS_SHOWN: usize = 100;
 
@@ -45,24 +47,6 @@ impl<'a> Way<'a> {
         };
         !elsewhere && self.origin.is_none_or(own)
     }
-}
-
-/// The origin of the page in a `Referer` header. A page can withhold that header, but can't name another origin in it.
-#[must_use]
-pub fn origin_of(referer: &str) -> Option<&str> {
-    let (scheme, rest) = referer.split_once("://")?;
-    let authority = rest.split(['/', '?', '#']).next()?;
-    referer.get(..scheme.len() + "://".len() + authority.len())
-}
-
-/// Whether an origin is on the browser's own machine. Browsers resolve names under `.localhost` without asking anybody.
-#[must_use]
-pub fn is_loopback(origin: &str) -> bool {
-    let Some((_, authority)) = origin.split_once("://") else { return false };
-    let name = plain(host(authority));
-    name == "localhost"
-        || name.ends_with(".localhost")
-        || name.parse().is_ok_and(|address: IpAddr| address.is_loopback())
 }
 
 /// Why a request isn't carried out.
@@ -116,6 +100,17 @@ impl PublicNames {
         }
     }
 
+    /// Whether the page in an `Origin` or `Referer` header is on the browser's own machine, or has one of the given names. A page can
+    /// withhold these headers, but can't name another origin in them. Browsers resolve names under `.localhost` without asking anybody.
+    #[must_use]
+    pub fn is_local_page(&self, page: &str) -> bool {
+        let Some(name) = Url::parse(page).ok().and_then(|url| Some(plain(host(url.host_str()?)))) else { return false };
+        name == "localhost"
+            || name.ends_with(".localhost")
+            || name.parse().is_ok_and(|address: IpAddr| address.is_loopback())
+            || self.0.contains(&name)
+    }
+
     /// Whether somebody said that the port is called so.
     #[must_use]
     pub fn is_given(&self, host: &str) -> bool {
@@ -155,7 +150,7 @@ fn host(authority: &str) -> &str {
 
 #[cfg(test)]
 mod tests {
-    use super::{PublicNames, Way, is_loopback, origin_of};
+    use super::{PublicNames, Way};
 
     /// `Host`, `Origin` and `Sec-Fetch-Site`, `-` where there is none; then the status, 200 for none.
     const TABLE: &str = "
@@ -223,12 +218,18 @@ mod tests {
 
     #[test]
     fn only_the_host_of_a_referer_says_that_its_page_is_on_this_machine() {
-        assert_eq!(origin_of("https://app.test:8443/a/b?c"), Some("https://app.test:8443"));
+        let names: PublicNames = ["app.test", "[2001:db8::1]:4566"].into_iter().collect();
         for (referer, expected) in [
             ("http://localhost:3000/", true),
             ("http://127.0.0.2/a", true),
             ("http://[::1]:8000/", true),
             ("http://web.elb.localhost:8080/", true),
+            ("capacitor://localhost", true),
+            ("https://App.test:8443/a/b?c", true),
+            ("http://[2001:db8::1]:8000", true),
+            ("http://localhost@evil.test/", false),
+            ("http://evil.test\\@localhost/", false),
+            ("null", false),
             ("http://localhost.evil.test/", false),
             ("http://127.0.0.1.nip.io/", false),
             ("http://evil.test/@localhost", false),
@@ -237,7 +238,7 @@ mod tests {
             ("http://10.0.0.1/", false),
             ("localhost", false),
         ] {
-            assert_eq!(origin_of(referer).is_some_and(is_loopback), expected, "{referer}");
+            assert_eq!(names.is_local_page(referer), expected, "{referer}");
         }
     }
 

@@ -79,6 +79,7 @@ const TABLE: &[Row] = &[
             "serde_json",
             "siphasher",
             "thiserror",
+            "url",
         ]),
         never: OUTSIDE,
     },
@@ -158,7 +159,7 @@ const TABLE: &[Row] = &[
     Row {
         krate: "drydock-explain",
         ours: &["drydock-model"],
-        others: Some(&["base64", "prost-types", "serde_json", "strsim"]),
+        others: Some(&["base64", "percent-encoding", "prost-types", "serde_json", "strsim"]),
         never: OUTSIDE,
     },
     Row {
@@ -176,7 +177,7 @@ const TABLE: &[Row] = &[
     Row {
         krate: "drydock-check",
         ours: &["drydock-account", "drydock-leader", "drydock-requests", "drydock-services", "drydock-explain"],
-        others: Some(&["ipnet", "prost", "regex", "serde", "serde_json", "thiserror"]),
+        others: Some(&["ipnet", "prost", "regex", "serde", "serde_json", "thiserror", "url"]),
         never: OUTSIDE,
     },
     Row {

@@ -10,6 +10,7 @@ use drydock_client::programs::{self, Purpose};
 use drydock_client::tables;
 use drydock_kit::resources::{entries, items, text};
 use drydock_proto::control::{StatusRequest, StatusResponse};
+use http::Uri;
 use serde_json::{Value, json};
 
 use super::assets;
@@ -300,10 +301,9 @@ async fn push_images(wanted: &Wanted) -> Result<(), Failure> {
             ecr(Kind::Read, "GetAuthorizationToken", json!({})).await?["authorizationData"][0]["proxyEndpoint"].clone();
         let host = url
             .as_str()
-            .and_then(|url| url.split_once("://"))
-            .ok_or_else(|| Failure::Other("the controller has no AWS port, and therefore no registry".to_owned()))?
-            .1;
-        let pushed = format!("{}/{}", host.trim_end_matches('/'), image.path);
+            .and_then(|url| url.parse::<Uri>().ok()?.into_parts().authority)
+            .ok_or_else(|| Failure::Other("the controller has no AWS port, and therefore no registry".to_owned()))?;
+        let pushed = format!("{host}/{}", image.path);
         docker(wanted, &image.folder, &build_arguments(image, &pushed)).await?;
         docker(wanted, &image.folder, &["push".to_owned(), pushed]).await?;
     }

@@ -2,15 +2,18 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::Value;
 
 use super::MIXED_BYTES_MIN;
 use crate::findings::printable;
 
+const ESCAPED_IN_URLS: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+
 /// All forms of a value, in lower case.
 pub(super) fn of(value: &str) -> impl Iterator<Item = String> {
     let in_json = escaped_for_json(value);
-    let in_url = percent_encoded(value);
+    let in_url = utf8_percent_encode(value, ESCAPED_IN_URLS).to_string();
     let mut all = vec![
         value.to_owned(),
         value.to_lowercase(),
@@ -36,12 +39,4 @@ fn unquoted(quoted: &str) -> String {
 
 fn escaped_for_json(text: &str) -> String {
     unquoted(&Value::from(text).to_string())
-}
-
-fn percent_encoded(text: &str) -> String {
-    let encoded = |byte: u8| match byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {
-        true => char::from(byte).to_string(),
-        false => format!("%{byte:02x}"),
-    };
-    text.bytes().map(encoded).collect()
 }

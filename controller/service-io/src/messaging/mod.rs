@@ -51,8 +51,8 @@ fn origin(address: Option<&str>, own_url: Option<&str>) -> Option<String> {
     let Some(address) = address else { return own_url.map(str::to_owned) };
     let is_of_task =
         split_authority(address).0.parse().is_ok_and(|ip: Ipv4Addr| ip == TASK_ENDPOINT || ip.is_loopback());
-    let scheme =
-        own_url.and_then(|url| url.split_once("://")).filter(|_| !is_of_task).map_or("http", |(scheme, _)| scheme);
+    let own_url = own_url.filter(|_| !is_of_task).and_then(|url| url.parse::<Uri>().ok());
+    let scheme = own_url.as_ref().and_then(Uri::scheme_str).unwrap_or("http");
     Some(format!("{scheme}://{address}"))
 }
 

@@ -1,8 +1,9 @@
 //! The fields of requests and responses in which S3 departs from its model, or which only the port can write.
 
 use aws_smithy_types::date_time::{DateTime, Format};
-use drydock_aws_http::failure::Failure;
-use drydock_aws_http::header;
+use axum::http::{Uri};
+use drydock_aws_http::failure::{Failure};
+use drydock_aws_http::{header};
 use drydock_kit::Query;
 use drydock_model::error::ExceptionName;
 use drydock_protocols::{Misfit, Model};
@@ -94,8 +95,9 @@ pub(super) fn complete(call: &Call<'_>, response: &mut Value) {
 /// The URL of the request without its query, as the client has escaped it.
 pub(super) fn own_url(call: &Call<'_>) -> String {
     let headers = &call.head.headers;
-    let endpoint = call.port.host().aws_url().and_then(|url| url.split_once("://"));
-    let (scheme, host) = endpoint.unwrap_or(("http", "localhost"));
+    let endpoint = call.port.host().aws_url().and_then(|url| url.parse::<Uri>().ok());
+    let parts = endpoint.as_ref().and_then(|url| Some((url.scheme_str()?, url.authority()?.as_str())));
+    let (scheme, host) = parts.unwrap_or(("http", "localhost"));
     let scheme = if header(headers, "x-forwarded-proto") == Some("https") { "https" } else { scheme };
     format!("{scheme}://{}{}", header(headers, "host").unwrap_or(host), call.head.uri.path())
 }

@@ -11,7 +11,6 @@ use drydock_aws_http::failure::Failure;
 use drydock_aws_http::header;
 use drydock_kit::Query;
 use drydock_kit::authorization::Permission;
-use drydock_model::browsers::{is_loopback, origin_of};
 use drydock_service_io::storage::buckets;
 use drydock_tls::TASK_TOKEN_PREFIX;
 
@@ -74,12 +73,8 @@ pub(super) fn check(call: &Call<'_>, signature: impl FnOnce() -> Signature) -> R
 
 fn is_on_this_machine(call: &Call<'_>) -> bool {
     let headers = &call.head.headers;
-    let page = header(headers, "origin").or_else(|| origin_of(header(headers, "referer")?));
-    let is_named = |origin: &str| {
-        let authority = origin.split_once("://").map_or("", |(_, authority)| authority);
-        call.port.public_names().is_given(&drydock_model::published::split_authority(authority).0)
-    };
-    page.is_some_and(|origin| is_loopback(origin) || is_named(origin))
+    let page = header(headers, "origin").or_else(|| header(headers, "referer"));
+    page.is_some_and(|page| call.port.public_names().is_local_page(page))
 }
 
 fn is_public(call: &Call<'_>) -> bool {

@@ -8,7 +8,8 @@ use drydock_edge::probe::Destination;
 use drydock_explain::address::{leads_to, target_groups};
 use drydock_proto::ecs::Service;
 use drydock_proto::elasticloadbalancingv2::{DescribeTargetGroupAttributesInput, ProtocolEnum, Rule};
-use drydock_rehearsal::DEREGISTRATION_DELAY;
+use drydock_rehearsal::{DEREGISTRATION_DELAY};
+use http::{Uri};
 
 use super::report::Settings;
 use crate::service::traffic::{self, Route};
@@ -55,14 +56,14 @@ fn is_for_tests(service: &Service, rule: &Rule) -> bool {
 
 /// A request for the path that the route's rule takes, with its URL for people. `rules` are all rules of the route's listener.
 fn through(route: &Route, rules: &[Rule], path: &str) -> Option<(String, Destination)> {
-    let (scheme, location) = route.address.split_once("://")?;
+    let address: Uri = route.address.parse().ok()?;
+    let (scheme, authority) = (address.scheme_str()?, address.authority()?);
     let scheme = match route.listener.protocol() {
         ProtocolEnum::Udp => return None,
         _ if scheme != "tcp" => scheme,
         ProtocolEnum::Tls => "https",
         _ => "http",
     };
-    let authority = location.split('/').next()?;
     let url = format!("{scheme}://{authority}{path}");
     let destination = Destination::parse(&url)?;
     let is_taken = |request: &Destination| request.rule(rules).is_some_and(|rule| rule.rule_arn == route.rule.rule_arn);
@@ -70,7 +71,7 @@ fn through(route: &Route, rules: &[Rule], path: &str) -> Option<(String, Destina
         return Some((url, destination));
     }
     // The shared port finds the load balancer by the host name, so another name wouldn't arrive.
-    if authority.contains(".localhost") {
+    if authority.host().contains(".localhost") {
         return None;
     }
     let conditions = route.rule.conditions.iter().filter(|condition| condition.field() == "host-header");

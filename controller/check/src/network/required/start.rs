@@ -3,6 +3,7 @@
 use drydock_model::arn::{partition, short_name};
 use drydock_proto::ecs::{LogConfiguration, LogDriver};
 use drydock_proto::secretsmanager::DescribeSecretRequest;
+use url::Url;
 
 use super::Requirement;
 use crate::Consequence::{BrokenFeature, NeverSteady};
@@ -190,14 +191,13 @@ fn pull_error(image: &str) -> String {
 
 /// The destination of a URL or of `host:port`. `None` if it is on the sender's own machine, or isn't known.
 pub(super) fn remote_host(address: &str, default_port: u32) -> Option<(Destination, Traffic)> {
-    let (scheme, rest) = address.split_once("://").unwrap_or(("tcp", address));
-    let authority = rest.split('/').next()?.rsplit('@').next()?;
-    let (host, port) = match authority.split_once(':') {
-        Some((host, port)) => (host, port.parse::<u16>().ok()?.into()),
-        None => (authority, if scheme == "http" { 80 } else { default_port }),
-    };
-    let is_local = matches!(host, "" | "localhost" | "0.0.0.0" | "172.17.0.1") || host.starts_with("127.");
-    let protocol = if scheme == "udp" { Protocol::Udp } else { Protocol::Tcp };
+    let url =
+        Url::parse(&if address.contains("://") { address.to_owned() } else { format!("tcp://{address}") }).ok()?;
+    // The model of the network has no IPv6.
+    let host = url.host_str().filter(|host| !host.starts_with('['))?;
+    let port = url.port_or_known_default().map_or(default_port, u32::from);
+    let is_local = matches!(host, "localhost" | "0.0.0.0" | "172.17.0.1") || host.starts_with("127.");
+    let protocol = if url.scheme() == "udp" { Protocol::Udp } else { Protocol::Tcp };
     (!is_local && !is_placeholder(host)).then(|| (Destination::Host(host.to_lowercase()), Traffic::new(protocol, port)))
 }
 
@@ -311,4 +311,34 @@ pub(super) fn examine_unknowns(model: Model<'_, '_>, placement: &Placement<'_>, 
         return;
     };
     faults.add(fault, |draft| draft.affects(&workload.resource));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Destination, Protocol, Traffic, remote_host};
+
+    #[test]
+    fn an_address_names_a_remote_host_with_its_port() {
+        let tcp = |port| Some(Traffic::new(Protocol::Tcp, port));
+        for (address, expected) in [
+            ("Logs.test", tcp(514)),
+            ("logs.test:24224", tcp(24_224)),
+            ("tcp+tls://logs.test:6514", tcp(6514)),
+            ("udp://logs.test", Some(Traffic::new(Protocol::Udp, 514))),
+            ("HTTP://logs.test", tcp(80)),
+            ("https://user:secret@logs.test:443/a", tcp(443)),
+            ("https://logs.test:8088?to=a@b", tcp(8088)),
+            ("http://LOCALHOST:8088", None),
+            ("tcp://[::1]:514", None),
+            ("unix:///dev/log", None),
+            ("logs.test:port", None),
+            ("", None),
+        ] {
+            let traffic = remote_host(address, 514).map(|(destination, traffic)| {
+                std::assert_matches!(destination, Destination::Host(host) if host == "logs.test", "{address}");
+                traffic
+            });
+            assert_eq!(traffic, expected, "{address}");
+        }
+    }
 }

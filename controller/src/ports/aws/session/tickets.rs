@@ -54,7 +54,7 @@ impl Tickets {
         }
         purpose.target.session_id.clone_from(&id);
         all.insert(id.clone(), Ticket { token: token.clone(), purpose, until_ms: now_ms + SESSION_TICKET_MS });
-        let host = url.split_once("://").map_or(url, |(_, host)| host).trim_end_matches('/');
+        let host = url.trim_prefix("http://").trim_end_matches('/');
         Some(Session {
             stream_url: Some(format!("ws://{host}/v1/data-channel/{id}?role=publish_subscribe")),
             session_id: Some(id),
