@@ -5,6 +5,7 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use drydock_client::failure::Failure;
+use drydock_model::text_file;
 use drydock_project::plan::{Action, Dockerfile, Image, Plan};
 
 use super::patterns::Patterns;
@@ -140,7 +141,7 @@ impl ImageRules {
 fn read_first(paths: &[PathBuf]) -> Result<String, Failure> {
     for path in paths {
         match std::fs::read(path) {
-            Ok(bytes) => return Ok(String::from_utf8_lossy(&bytes).into_owned()),
+            Ok(bytes) => return Ok(text_file::decode_lossy(&bytes).into_owned()),
             Err(error) if error.kind() == ErrorKind::NotFound => {}
             Err(error) => return Err(Failure::system(format!("can't read {}", path.display()))(error)),
         }
@@ -196,7 +197,8 @@ mod tests {
     #[test]
     fn the_nearest_rule_decides_and_anything_else_in_the_context_rebuilds() {
         let folder = tempfile::tempdir().unwrap();
-        std::fs::write(folder.path().join(".dockerignore"), "**/*.md\nDockerfile\n.dockerignore\ndist").unwrap();
+        std::fs::write(folder.path().join(".dockerignore"), "\u{feff}**/*.md\nDockerfile\n.dockerignore\ndist")
+            .unwrap();
         let rules = Rules::read(&plan(folder.path())).unwrap();
         for (names, expected) in [
             ("main.go", "build"),

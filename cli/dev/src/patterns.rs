@@ -16,7 +16,7 @@ impl Patterns {
         let mut globs = GlobSetBuilder::new();
         let mut is_exception = Vec::new();
         for line in lines {
-            let line = line.trim_start_matches('\u{feff}').trim();
+            let line = line.trim();
             let pattern = line.strip_prefix('!').unwrap_or(line).trim();
             let parts: Vec<&str> = pattern.split('/').filter(|part| !matches!(*part, "" | ".")).collect();
             if line.starts_with('#') || parts.is_empty() {
@@ -48,7 +48,7 @@ mod tests {
         for (file, excluded, included) in [
             ("*.md", "README.md", "docs/a.md"),
             ("**/*.md", "docs/deep/a.md", "docs/a.mdx"),
-            ("\u{feff}./build/ \r\n\r\n#main.py", "build/a/b", "#main.py"),
+            ("./build/ \r\n\r\n#main.py", "build/a/b", "#main.py"),
             ("/temp?", "temp1/a", "src/temp1"),
             ("*\n! src", "docs/a", "src/a/b"),
             ("*.md\n!README*.md\nREADME-secret.md", "README-secret.md", "README.md"),

@@ -3,6 +3,8 @@
 
 use std::borrow::Cow;
 
+const UTF8_MARK: &[u8] = b"\xef\xbb\xbf";
+
 /// A file that isn't text as far as its bytes say, with what it may be.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("line {line}: {}", self.advice())]
@@ -33,13 +35,19 @@ pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, NotText> {
         [0xfe, 0xff, rest @ ..] => utf16(rest, u16::from_be_bytes).map(Cow::Owned),
         [0, _, ..] | [_, 0, ..] => wrong(1, "this may be UTF-16, but has no byte-order mark"),
         _ => {
-            let text = bytes.strip_prefix(&[0xef, 0xbb, 0xbf]).unwrap_or(bytes);
+            let text = bytes.trim_prefix(UTF8_MARK);
             std::str::from_utf8(text).map(Cow::Borrowed).or_else(|error| {
                 let before = text.iter().take(error.valid_up_to());
                 wrong(1 + before.filter(|byte| **byte == b'\n').count(), "this isn't UTF-8 text")
             })
         }
     }
+}
+
+/// Like [`decode`], for a file that other tools accept in any encoding. Bytes that can't be read become U+FFFD.
+#[must_use]
+pub fn decode_lossy(bytes: &[u8]) -> Cow<'_, str> {
+    decode(bytes).unwrap_or_else(|_| String::from_utf8_lossy(bytes.trim_prefix(UTF8_MARK)))
 }
 
 fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, NotText> {
@@ -58,7 +66,13 @@ fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, NotText> {
 
 #[cfg(test)]
 mod tests {
-    use super::decode;
+    use super::{decode, decode_lossy};
+
+    #[test]
+    fn a_lossy_text_has_no_mark_either() {
+        assert_eq!(decode_lossy(b"\xef\xbb\xbfbuild\n# f\xfcr"), "build\n# f\u{fffd}r");
+        assert_eq!(decode_lossy(b"\xff\xfea\0"), "a");
+    }
 
     #[test]
     fn marks_say_how_a_text_is_written() {

@@ -4,6 +4,7 @@ use std::io;
 use std::path::Path;
 use std::sync::LazyLock;
 
+use drydock_model::text_file;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
@@ -83,8 +84,8 @@ fn select(host: Option<String>, context: Option<String>, folder: Option<&Path>) 
 }
 
 fn read<T: DeserializeOwned>(file: &Path) -> io::Result<T> {
-    let text = std::fs::read_to_string(file)?;
-    Ok(serde_json::from_str(text.trim_start_matches('\u{feff}'))?)
+    let bytes = std::fs::read(file)?;
+    Ok(serde_json::from_str(&text_file::decode(&bytes).map_err(io::Error::other)?)?)
 }
 
 #[cfg(test)]
@@ -106,7 +107,11 @@ mod tests {
             select(host.map(Into::into), context.map(Into::into), Some(folder.path())).map(|selection| selection.host)
         };
         assert_eq!(host(None, None).unwrap(), SOCKET);
-        std::fs::write(folder.path().join("config.json"), r#"{"auths": {}, "currentContext": "colima"}"#).unwrap();
+        std::fs::write(
+            folder.path().join("config.json"),
+            concat!("\u{feff}", r#"{"auths": {}, "currentContext": "colima"}"#),
+        )
+        .unwrap();
         assert_eq!(host(None, None).unwrap(), "unix:///colima");
         assert_eq!(host(None, Some("desktop")).unwrap(), "unix:///desktop");
         assert_eq!(host(None, Some("default")).unwrap(), SOCKET);

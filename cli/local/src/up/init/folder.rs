@@ -158,7 +158,7 @@ fn named_interpreter(script: &[u8]) -> Vec<String> {
 
 /// Tells templates from scripts' data. It doesn't parse, because a broken template must fail instead of being skipped.
 fn is_template(bytes: &[u8]) -> bool {
-    let text = text_file::decode(bytes).unwrap_or_else(|_| String::from_utf8_lossy(bytes));
+    let text = text_file::decode_lossy(bytes);
     let has_type = text.contains("AWS::") || text.contains("Custom::");
     text.contains("AWSTemplateFormatVersion") || (has_type && text.contains("Resources"))
 }
