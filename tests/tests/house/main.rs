@@ -7,6 +7,7 @@ mod compatibility;
 mod documents;
 mod features;
 mod labels;
+mod plumbing;
 mod programs;
 mod recorded;
 mod release;
