@@ -17,6 +17,7 @@ pub(crate) const RECORDER: &str = "checks";
 /// Why a request has no command.
 #[derive(Debug)]
 pub enum Failure {
+    /// AWS refuses it.
     Refused(AwsError),
     /// The other controllers couldn't read what this one seals, so the request must be repeated later.
     NoKey,

@@ -151,7 +151,7 @@ async fn work(
         ));
         let times = deploy::Times { within: arguments.within, healthy_after: arguments.healthy_after };
         deploy::carry_out(&context, console, plan, times, report).await?;
-        examine(&context, &arguments.gate, report, console).await;
+        examine(&context, plan, &arguments.gate, report, console).await;
         Ok(())
     };
     if let Err(failure) = done.await {
@@ -160,10 +160,12 @@ async fn work(
 }
 
 /// Shows the findings. They count as a check only if the user has asked for that.
-async fn examine(context: &Context, gate: &Gate, report: &mut Report, console: &Console) {
+async fn examine(context: &Context, plan: &Plan, gate: &Gate, report: &mut Report, console: &Console) {
     let begun = Instant::now();
     let request = CheckRequest { dismissals: gate.dismiss.clone(), ..CheckRequest::default() };
-    let outcome = context.client.ask(Kind::Read, request).await.and_then(|response| {
+    let outcome = context.client.ask(Kind::Read, request).await.and_then(|mut response| {
+        let resources = response.findings.iter_mut().flat_map(|one| one.resource.iter_mut().chain(&mut one.affected));
+        resources.for_each(|resource| plan.place(resource));
         let lines = findings::lines(&response.findings, Detail::Usual);
         gate.admit(&response.findings).map_err(|failure| Failure::Wait(format!("{failure}\n{}", lines.join("\n"))))?;
         lines.iter().for_each(|line| console.line(line));

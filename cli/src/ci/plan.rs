@@ -1,6 +1,7 @@
 //! What a run deploys, out of the files that people name: all that can be wrong with them is said before anything starts.
 //! Reads the files; asks nobody.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use drydock_client::failure::Failure;
@@ -9,6 +10,7 @@ use drydock_client::load::{LoadError, Loaded, Source, load};
 use drydock_client::output::words::name_of;
 use drydock_client::service_flags::CreateFlags;
 use drydock_model::requests::services as rules;
+use drydock_proto::control::{DeclaredResource, FindingResource};
 use drydock_proto::ecs::{
     ContainerDefinition, CpuArchitecture, CreateServiceRequest, DeploymentCircuitBreaker, DeploymentConfiguration,
     DeploymentControllerType, DeploymentStrategy, NetworkMode, RegisterTaskDefinitionRequest, ThresholdConfiguration,
@@ -34,6 +36,19 @@ pub struct Plan {
     pub services: Vec<Planned>,
     /// What was left out of the files, for people.
     pub notes: Vec<String>,
+    /// The files, by the type of their resource and its name or family.
+    files: BTreeMap<(&'static str, String), DeclaredResource>,
+}
+
+impl Plan {
+    /// Gives a task definition or a service its file and line.
+    pub fn place(&self, resource: &mut FindingResource) {
+        let name = name_of(&resource.id).split(':').next().unwrap_or_default();
+        let is_own = |(kind, own): &(&str, String)| *kind == resource.resource_type && own == name;
+        if let Some((_, declaration)) = self.files.iter().find(|(key, _)| is_own(key)) {
+            drydock_check::place(resource, declaration);
+        }
+    }
 }
 
 /// A task definition.
@@ -72,10 +87,11 @@ impl Planned {
 /// A file can't be read or breaks a rule of ECS; or files, images and answers don't fit together.
 pub fn read(arguments: &Arguments) -> Result<Plan, Failure> {
     let answers = &arguments.get;
-    let mut plan = Plan { definitions: Vec::new(), services: Vec::new(), notes: Vec::new() };
+    let mut plan = Plan { definitions: Vec::new(), services: Vec::new(), notes: Vec::new(), files: BTreeMap::new() };
     for file in &arguments.task_definition {
         let (loaded, mut request) = definition(file, &arguments.start_image)?;
         plan.notes.extend(loaded.notes);
+        plan.files.insert(("AWS::ECS::TaskDefinition", request.family().to_owned()), loaded.source.declaration());
         fit_to_one_machine(&mut request);
         let changes = adapt::adapt_definition(&mut request, &arguments.env, &mut |one| is_on_this_machine(&one));
         plan.notes.extend(changes.iter().map(|change| note(file, change)));
@@ -103,6 +119,7 @@ pub fn read(arguments: &Arguments) -> Result<Plan, Failure> {
                 planned.name
             )));
         }
+        plan.files.insert(("AWS::ECS::Service", planned.name.clone()), source.declaration());
         plan.services.push(planned);
     }
     match answers.iter().find(|answer| !plan.services.iter().any(|service| service.name == answer.service)) {

@@ -170,7 +170,7 @@ impl Failure {
 
 impl From<Rejection> for Failure {
     fn from(rejection: Rejection) -> Self {
-        Self { member: rejection.member, ..rejection.error.into() }
+        Self { member: rejection.member.into(), ..rejection.error.into() }
     }
 }
 

@@ -35,7 +35,7 @@ pub use account::{Account, Unreadable};
 pub use coverage::coverage;
 pub use drydock_cloudformation::placeholder::is_placeholder;
 pub use drydock_proto::control::{Consequence, Finding, FindingResource, Verdict};
-pub use locate::locate;
+pub use locate::{locate, place};
 pub use report::{Draft, Report, Rule, describe, is_failure};
 pub use respects::of_property as respects_of_property;
 pub use workload::{Starter, Workload};

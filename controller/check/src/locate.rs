@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use drydock_cloudformation::Outline;
 use drydock_cloudformation::proto::state::StackResource;
 use drydock_kit::resources::{items, text};
+use drydock_proto::control::DeclaredResource;
 use serde_json::Value;
 
 use crate::{Account, Finding, FindingResource};
@@ -44,6 +45,15 @@ pub fn locate(account: &Account<'_>, findings: &mut [Finding]) {
         finding.dismissed |=
             finding.resource.iter().any(|resource| is_here(resource) && index.dismisses(resource, &finding.name));
     }
+}
+
+/// Gives a resource the file of its declaration, and the line of its field or of the nearest ancestor that the file has.
+pub fn place(resource: &mut FindingResource, declaration: &DeclaredResource) {
+    // ECS's fields and CloudFormation's properties differ in their capitals.
+    let field = resource.field.to_lowercase();
+    let mut paths = std::iter::successors(Some(field.as_str()), |path| Some(path.rsplit_once('/')?.0));
+    resource.line = paths.find_map(|path| declaration.field_lines.get(path).copied()).unwrap_or(declaration.line);
+    resource.file.clone_from(&declaration.file);
 }
 
 /// Like [`locate`], for resources that belong to no finding.

@@ -86,8 +86,7 @@ impl Projects {
         let Some(declaration) = self.declaration_of(resource).filter(|_| resource.file.is_empty()) else { return };
         resource.stack.clone_from(&declaration.stack);
         resource.logical_id.clone_from(&declaration.address);
-        resource.file.clone_from(&declaration.file);
-        resource.line = declaration.line;
+        crate::place(resource, declaration);
     }
 
     fn declaration_of(&self, resource: &FindingResource) -> Option<&DeclaredResource> {

@@ -55,14 +55,14 @@ impl Rule {
     }
 }
 
-/// A finding that isn't in a report yet, the facts that it rests on, and the path of its field.
+/// A finding that isn't in a report yet, and the facts that it rests on.
 #[derive(Debug, Clone)]
 #[must_use]
-pub struct Draft(pub Finding, Vec<Premise>, String);
+pub struct Draft(pub Finding, Vec<Premise>);
 
 impl From<Finding> for Draft {
     fn from(finding: Finding) -> Self {
-        Self(finding, Vec::new(), String::new())
+        Self(finding, Vec::new())
     }
 }
 
@@ -75,7 +75,9 @@ impl Draft {
 
     /// Names the resource's field that is the cause, by names in any case and indices between slashes.
     pub fn at(mut self, path: impl Into<String>) -> Self {
-        self.2 = path.into();
+        if let Some(resource) = &mut self.0.resource {
+            resource.field = path.into();
+        }
         self
     }
 
@@ -127,8 +129,6 @@ struct Cause {
 #[derive(Debug, Clone, Default)]
 pub struct Report {
     findings: BTreeMap<Cause, Finding>,
-    /// See [`Draft::at`].
-    fields: BTreeMap<Cause, String>,
     /// The facts that a check of templates has invented.
     assumed: BTreeSet<Premise>,
 }
@@ -144,12 +144,12 @@ pub(crate) fn doubt(finding: &mut Finding) {
 impl Report {
     /// A report in which a finding that rests on one of these facts is only *not checked*.
     pub(crate) fn assuming(assumed: BTreeSet<Premise>) -> Self {
-        Self { assumed, ..Self::default() }
+        Self { findings: BTreeMap::new(), assumed }
     }
 
     /// Adds a finding, or joins it with the finding of the same cause. The first of the most serious drafts gives the symptom and the fix.
     pub fn add(&mut self, draft: Draft) {
-        let Draft(mut finding, premises, field) = draft;
+        let Draft(mut finding, premises) = draft;
         if premises.iter().any(|premise| self.assumed.contains(premise)) {
             doubt(&mut finding);
         }
@@ -160,7 +160,6 @@ impl Report {
             sentence: finding.cause.clone(),
         };
         let Some(known) = self.findings.get_mut(&cause) else {
-            self.fields.extend((!field.is_empty()).then(|| (cause.clone(), field)));
             self.findings.insert(cause, finding);
             return;
         };
@@ -179,12 +178,6 @@ impl Report {
                 known.evidence.push(sentence);
             }
         }
-    }
-
-    /// The resource of each finding that names a field, with the field's path.
-    pub(crate) fn fields_mut(&mut self) -> impl Iterator<Item = (&mut FindingResource, &str)> {
-        let findings = self.findings.iter_mut();
-        findings.filter_map(|(cause, finding)| Some((finding.resource.as_mut()?, self.fields.get(cause)?.as_str())))
     }
 
     pub(crate) fn weigh(&mut self, doubts: &Doubts) {

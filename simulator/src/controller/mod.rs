@@ -27,7 +27,7 @@ use drydock_state::command::SCHEMA;
 use drydock_state::{Command, Envelope, Key, Millis, Outcome, Plan, State, codec};
 
 use self::alike::Known;
-pub(crate) use self::alike::{KeyId, RIGHT_KEY};
+pub use self::alike::{KeyId, RIGHT_KEY};
 use self::clocks::Clocks;
 use self::file::Chunks;
 use self::planted::Stray;

@@ -1,6 +1,9 @@
 //! Where in a file a value stands whose path is known, for faults that are found only when all is read. No IO.
 
+use std::collections::BTreeMap;
+
 use drydock_model::error::AwsError;
+use drydock_proto::control::DeclaredResource;
 use serde::de::DeserializeOwned;
 
 use super::complaint::{Complaint, LoadError, render};
@@ -35,6 +38,32 @@ impl Source {
         let complaint =
             Complaint { at, path: path.trim_prefix('.').to_owned(), message: format!("{exception}: {text}"), hint };
         Some(render(&self.name, &self.text, &[complaint]))
+    }
+
+    /// The file with the lines of its fields, for findings about the resource that it describes.
+    #[must_use]
+    pub fn declaration(&self) -> DeclaredResource {
+        let mut field_lines = BTreeMap::new();
+        let mut open = vec![(String::new(), &self.root)];
+        while let Some((prefix, node)) = open.pop() {
+            let parts: Vec<(String, Position, &Node)> = match &node.value {
+                Value::List(items) => {
+                    items.iter().zip(0..).map(|(item, at): (_, u32)| (at.to_string(), item.at, item)).collect()
+                }
+                Value::Object(all) => all.iter().map(|one| (one.name.to_lowercase(), one.at, &one.node)).collect(),
+                _ => Vec::new(),
+            };
+            for (step, at, part) in parts {
+                field_lines.insert(format!("{prefix}{step}"), at.line);
+                open.push((format!("{prefix}{step}/"), part));
+            }
+        }
+        DeclaredResource {
+            file: self.name.clone(),
+            line: self.root.at.line,
+            field_lines,
+            ..DeclaredResource::default()
+        }
     }
 
     /// What people call the file.

@@ -3,16 +3,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use crate::templates::source::Wanted;
 use drydock_check::offline::is_modifier;
 use drydock_check::respects_of_property;
 use drydock_cloudformation::Outline;
 use drydock_kit::resources::{entries, items, text};
-use drydock_proto::control::{DeclaredResource, Doubt, DoubtfulResource, ProjectFacts, Respect};
+use drydock_proto::control::{DeclaredResource, Doubt, DoubtfulResource, Respect};
 use serde_json::Value;
 
 use super::copy::{self, NESTED_STACK, ROOT, function};
 use super::supply::Supplied;
+use super::survey::Instance;
+use crate::Site;
+use crate::templates::source::Wanted;
 
 /// A resource in the cluster.
 #[derive(Debug)]
@@ -178,20 +180,12 @@ fn doubts(copy: &Supplied) -> BTreeMap<(Vec<String>, Doubt), Reasons> {
     all
 }
 
-/// Adds the facts of one stack. `folder` is the project's, and files outside it, such as the CDK's output, aren't named.
-pub(super) fn add(
-    facts: &mut ProjectFacts,
-    created: &[Created],
-    wanted: &Wanted,
-    copy: &Supplied,
-    folder: &Path,
-    state_folder: &Path,
-) {
+/// Adds the facts of one stack.
+pub(super) fn add(created: &[Created], wanted: &Wanted, copy: &Supplied, site: &Site) {
+    let mut facts = site.facts.borrow_mut();
     let doubts = doubts(copy);
     for instance in &copy.survey.instances {
-        let body = if instance.key == ROOT { &wanted.body } else { &wanted.files[&instance.key] };
-        let lines = Outline { body: body.clone(), ..Outline::default() }.lines();
-        let template = Path::new(wanted.path_of(&instance.key));
+        let file = TemplateFile::new(wanted, instance, site);
         for one in created.iter().filter(|one| one.path == instance.path) {
             for doubt in [Doubt::Guessed, Doubt::Incomplete] {
                 let path = [&one.path[..], std::slice::from_ref(&one.logical_id)].concat();
@@ -212,21 +206,42 @@ pub(super) fn add(
                     respects: vec![Respect::Permissions.into()],
                 });
             }
-            let planned = instance.resources.iter().find(|resource| resource.id == one.logical_id);
-            let origin = planned.map_or(&one.logical_id, |resource| &resource.origin);
-            let (file, line) = match wanted.places.get(origin) {
-                Some((file, line)) => (file.as_path(), *line),
-                None if template.starts_with(state_folder) => continue,
-                None => (template, lines.get(origin).and_then(|line| u32::try_from(*line).ok()).unwrap_or(0)),
-            };
-            facts.declarations.push(DeclaredResource {
+            facts.declarations.extend(file.declaration(&one.logical_id).map(|declaration| DeclaredResource {
                 ids: vec![one.id.clone()],
                 stack: one.stack.clone(),
-                address: one.logical_id.clone(),
-                file: file.strip_prefix(folder).unwrap_or(file).display().to_string(),
-                line,
-            });
+                ..declaration
+            }));
         }
+    }
+}
+
+/// The template of one of the survey's instances.
+pub(super) struct TemplateFile<'a> {
+    wanted: &'a Wanted,
+    instance: &'a Instance,
+    site: &'a Site,
+    lines: BTreeMap<String, usize>,
+}
+
+impl<'a> TemplateFile<'a> {
+    pub(super) fn new(wanted: &'a Wanted, instance: &'a Instance, site: &'a Site) -> Self {
+        let body = if instance.key == ROOT { &wanted.body } else { &wanted.files[&instance.key] };
+        Self { wanted, instance, site, lines: Outline { body: body.clone(), ..Outline::default() }.lines() }
+    }
+
+    /// A resource's place in the project's folder. Generated files, such as the CDK's output, aren't named.
+    pub(super) fn declaration(&self, logical_id: &str) -> Option<DeclaredResource> {
+        let planned = self.instance.resources.iter().find(|resource| resource.id == logical_id);
+        let origin = planned.map_or(logical_id, |resource| &resource.origin);
+        let declaration = self.wanted.converted_from(origin).or_else(|| {
+            let file = self.wanted.path_of(&self.instance.key).to_owned();
+            let line = self.lines.get(origin).and_then(|line| u32::try_from(*line).ok()).unwrap_or(0);
+            let is_users = !Path::new(&file).starts_with(&self.site.state_folder);
+            is_users.then(|| DeclaredResource { file, line, ..DeclaredResource::default() })
+        })?;
+        let file = Path::new(&declaration.file);
+        let file = file.strip_prefix(&self.site.project_folder).unwrap_or(file).display().to_string();
+        Some(DeclaredResource { address: logical_id.to_owned(), file, ..declaration })
     }
 }
 

@@ -106,7 +106,7 @@ pub(super) async fn deploy(mut stacks: Vec<Wanted>, site: &Site) -> Result<Deplo
         omissions.report(site);
         let created = list_resources(&wanted.context, &wanted.name).await;
         if let Ok(created) = &created {
-            facts::add(&mut site.facts.borrow_mut(), created, wanted, &copy, &site.project_folder, &site.state_folder);
+            facts::add(created, wanted, &copy, site);
         }
         let description = outcome?;
         for resource in created? {
@@ -144,9 +144,12 @@ async fn deploy_what_can_be(
         supply::write_roots(wanted, &copy.roots)?;
         let outcome = Box::pin(deploy_stack(wanted, &copy.scope.region, &omissions.all, &mut attempt, site)).await;
         let refusals = std::mem::take(&mut attempt.refusals);
-        if outcome.is_ok() || attempt.number == ATTEMPTS_MAX || !omissions.extend(&refusals, wanted, copy)? {
-            for Refusal { id, reason, .. } in &refusals {
-                site.context.screen.note(&format!("  {id}: {reason}"));
+        let findings = if refusals.is_empty() { Vec::new() } else { omissions::examine(wanted, copy)? };
+        if outcome.is_ok() || attempt.number == ATTEMPTS_MAX || !omissions.extend(&refusals, &findings, copy) {
+            for refusal @ Refusal { id, reason, .. } in &refusals {
+                let place = refusal.place(&findings, wanted, copy, site);
+                let place = place.map_or_default(|one| format!(" ({}:{})", one.file, one.line));
+                site.context.screen.note(&format!("  {id}: {reason}{place}"));
             }
             return outcome;
         }

@@ -1,20 +1,21 @@
 //! Decides which refused resources become placeholders. A stack's events don't tell whose rule has refused a resource, so the stack is
 //! also deployed in memory, where every refusal has its origin.
 
-use crate::in_memory::examine_templates;
-use crate::templates::source::Wanted;
 use drydock_check::offline::Outside;
 use drydock_client::failure::Failure;
 use drydock_cloudformation::{is_supported, placeholder};
 use drydock_kit::resources::{items, text};
-use drydock_proto::control::Finding;
+use drydock_proto::control::{Finding, FindingResource};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::artifacts::is_custom;
 use super::copy::{self, LEFT_OUT};
+use super::facts::TemplateFile;
 use super::supply::Supplied;
 use super::survey::{self, Instance, Resource};
+use crate::in_memory::examine_templates;
+use crate::templates::source::Wanted;
 use crate::{Site, files};
 
 /// The finding about a refusal of AWS.
@@ -39,6 +40,30 @@ pub(super) struct Refusal {
     pub(super) id: String,
     pub(super) type_name: String,
     pub(super) reason: String,
+}
+
+impl Refusal {
+    /// The file and the line that a check names for it.
+    pub(super) fn place(
+        &self,
+        findings: &[Finding],
+        wanted: &Wanted,
+        copy: &Supplied,
+        site: &Site,
+    ) -> Option<FindingResource> {
+        let instance = copy.survey.instances.iter().find(|instance| instance.path == self.path)?;
+        let declaration = TemplateFile::new(wanted, instance, site).declaration(&self.id)?;
+        let mut refused = findings.iter().filter(|one| one.name == INVALID).filter_map(|one| one.resource.as_ref());
+        let mut resource = refused.find(|resource| resource.logical_id == self.id).cloned().unwrap_or_default();
+        drydock_check::place(&mut resource, &declaration);
+        Some(resource)
+    }
+}
+
+/// The findings of the stack's copy.
+pub(super) fn examine(wanted: &Wanted, copy: &Supplied) -> Result<Vec<Finding>, Failure> {
+    let (account, region) = (Some(copy.scope.account.as_str()), Some(copy.scope.region.as_str()));
+    Ok(examine_templates(std::slice::from_ref(wanted), account, region, &Outside::default())?.findings)
 }
 
 /// A resource that is deployed as a placeholder.
@@ -89,31 +114,18 @@ impl Omissions {
     }
 
     /// Leaves out the refused resources, if all of them can be. Returns whether another deployment can get further.
-    pub(super) fn extend(
-        &mut self,
-        refusals: &[Refusal],
-        wanted: &Wanted,
-        copy: &mut Supplied,
-    ) -> Result<bool, Failure> {
+    pub(super) fn extend(&mut self, refusals: &[Refusal], findings: &[Finding], copy: &mut Supplied) -> bool {
         if refusals.is_empty() || refusals.iter().any(|refusal| ESSENTIAL.contains(&refusal.type_name.as_str())) {
-            return Ok(false);
+            return false;
         }
-        let scope = &copy.scope;
-        let findings = examine_templates(
-            std::slice::from_ref(wanted),
-            Some(&scope.account),
-            Some(&scope.region),
-            &Outside::default(),
-        )?
-        .findings;
         let mut omissions = Vec::new();
         for refusal in refusals {
             let Some(instance) = copy.survey.instances.iter().find(|instance| instance.path == refusal.path) else {
-                return Ok(false);
+                return false;
             };
             let resource = instance.resources.iter().find(|resource| resource.id == refusal.id);
-            if !is_excused(refusal, &findings, resource.map(|resource| (instance, resource)), copy) {
-                return Ok(false);
+            if !is_excused(refusal, findings, resource.map(|resource| (instance, resource)), copy) {
+                return false;
             }
             let (key, origin) =
                 (instance.key.clone(), resource.map_or(&refusal.id, |resource| &resource.origin).clone());
@@ -122,7 +134,7 @@ impl Omissions {
         }
         let before = copy.roots.clone();
         omissions.into_iter().for_each(|omission| self.add(omission, copy));
-        Ok(before != copy.roots)
+        before != copy.roots
     }
 
     pub(super) fn report(&self, site: &Site) {
@@ -193,7 +205,6 @@ fn guards_others(route: &Resource, instance: &Instance) -> bool {
 #[cfg(test)]
 mod tests {
     use drydock_kit::Scope;
-    use drydock_proto::control::FindingResource;
 
     use super::super::copy::ROOT;
     use super::super::survey::Known;

@@ -217,14 +217,8 @@ impl<'a> Examination<'a> {
         }
         let mut file = self.plan.folder.join(&resource.file);
         if file.starts_with(self.sandbox.work_folder()) {
-            let origin = self.plan.parts.iter().find_map(|part| match &part.stack {
-                Stack::Converted(converted) if part.name.as_ref().is_none_or(|name| *name == resource.stack) => {
-                    converted.places.get(&resource.logical_id).cloned()
-                }
-                _ => None,
-            });
             // A generated template is gone when the report is read.
-            (file, resource.line) = origin.unwrap_or_default();
+            (file, resource.line) = Default::default();
         }
         resource.file = relative(&file).display().to_string();
     }

@@ -13,6 +13,7 @@ use drydock_client::failure::Failure;
 use drydock_client::output::{secrets, words};
 use drydock_explain::defaults::{DEFAULT_ACCOUNT, DEFAULT_REGION};
 use drydock_kit::Scope;
+use drydock_proto::control::DeclaredResource;
 use drydock_proto::control::{CheckResponse, Coverage, FindingResource};
 
 use crate::earlier::Base;
@@ -26,6 +27,20 @@ struct Environment {
     stacks: Vec<Stack>,
     /// The template of each stack, by the stack's name.
     files: BTreeMap<String, String>,
+    /// The resources that were converted from other files, by their stacks and logical ids.
+    converted: BTreeMap<(String, String), DeclaredResource>,
+}
+
+impl Environment {
+    /// Names the user's own file.
+    fn place(&self, resource: &mut FindingResource) {
+        if let Some(declaration) = self.converted.get(&(resource.stack.clone(), resource.logical_id.clone())) {
+            return drydock_check::place(resource, declaration);
+        }
+        // A nested stack that is gone has no file of its own, and its name starts with its parent's.
+        let of_parent = || Some(self.files.iter().rfind(|(name, _)| resource.stack.starts_with(*name))?.1);
+        resource.file = self.files.get(&resource.stack).or_else(of_parent).cloned().unwrap_or_default();
+    }
 }
 
 /// Templates that were deployed in memory. It has at least one environment.
@@ -114,16 +129,12 @@ pub fn examine_change(
     transition.earlier.append(&mut old.examine().findings);
     let failed =
         |error: drydock_kit::AwsError| Failure::Other(format!("the update can't be performed: {}", error.message));
-    for Environment { deployment, stacks, files } in &fresh.0 {
+    for environment @ Environment { deployment, stacks, .. } in &fresh.0 {
         let before = old.0.iter().map(|environment| &environment.deployment).find(|one| one.scope == deployment.scope);
         let empty = || Deployment::new(deployment.scope.clone(), now()).map_err(failed);
         let before = before.cloned().map_or_else(empty, Ok)?;
         let mut change = before.update(stacks, deployment, None).map_err(failed)?;
-        for resource in change.resources_mut() {
-            // A nested stack that is gone has no file of its own, and its name starts with its parent's.
-            let of_parent = || files.iter().rfind(|(name, _)| resource.stack.starts_with(*name)).map(|(_, file)| file);
-            resource.file = files.get(&resource.stack).or_else(of_parent).cloned().unwrap_or_default();
-        }
+        change.resources_mut().for_each(|resource| environment.place(resource));
         transition.change.append(change);
     }
     Ok(response)
@@ -189,10 +200,19 @@ impl Deployed {
                     let scope = Scope { region: region.to_owned(), account: account.clone() };
                     let mut deployment = Deployment::new(scope, now()).map_err(refused)?;
                     deployment.learn(outside);
-                    entry.insert(Environment { deployment, stacks: Vec::new(), files: BTreeMap::new() })
+                    entry.insert(Environment {
+                        deployment,
+                        stacks: Vec::new(),
+                        files: BTreeMap::new(),
+                        converted: BTreeMap::new(),
+                    })
                 }
             };
-            environment.deployment.learn_places(&stack.name, &wanted.places);
+            for id in wanted.places.keys().filter(|path| !path.contains('/')) {
+                environment
+                    .converted
+                    .extend(wanted.converted_from(id).map(|place| ((stack.name.clone(), id.clone()), place)));
+            }
             environment.deployment.deploy(stack).map_err(refused)?;
             secrets::learn(environment.deployment.mask.values());
             environment.stacks.push(stack.clone());
@@ -216,17 +236,13 @@ impl Deployed {
     fn examine(&self) -> CheckResponse {
         let mut all = Vec::new();
         let mut coverage = Coverage::default();
-        for Environment { deployment, files, .. } in &self.0 {
-            let (mut findings, mut services) = deployment.examine();
-            let place = |resource: &mut FindingResource| {
-                // A finding about a field of a converted stack has the user's own file already.
-                if resource.file.is_empty() {
-                    resource.file = files.get(&resource.stack).cloned().unwrap_or_default();
-                }
-            };
+        for environment in &self.0 {
+            let (mut findings, mut services) = environment.deployment.examine();
             let in_findings =
                 findings.iter_mut().flat_map(|finding| finding.resource.iter_mut().chain(&mut finding.affected));
-            in_findings.chain(services.iter_mut().filter_map(|entry| entry.service.as_mut())).for_each(place);
+            in_findings
+                .chain(services.iter_mut().filter_map(|entry| entry.service.as_mut()))
+                .for_each(|resource| environment.place(resource));
             all.append(&mut findings);
             coverage.services.append(&mut services);
         }

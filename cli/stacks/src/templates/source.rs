@@ -13,7 +13,7 @@ use drydock_client::output::secrets;
 use drydock_cloudformation::{Includes, TEMPLATE_BYTES_MAX, Template, Unsupported, is_hidden, to_json};
 use drydock_kit::resources::{entries, text};
 use drydock_model::text_file;
-use drydock_proto::control::StatusRequest;
+use drydock_proto::control::{DeclaredResource, StatusRequest};
 use serde_json::{Value, json};
 
 use super::assembly::{FileAsset, Image};
@@ -171,6 +171,18 @@ impl Wanted {
     #[must_use]
     pub fn path_of(&self, key: &str) -> &str {
         self.paths.get(key).unwrap_or(&self.file)
+    }
+
+    /// The place in the user's file that a resource was converted from.
+    pub(crate) fn converted_from(&self, logical_id: &str) -> Option<DeclaredResource> {
+        let (file, line) = self.places.get(logical_id)?;
+        let prefix = format!("{logical_id}/");
+        let fields = self
+            .places
+            .iter()
+            .filter_map(|(path, (_, line))| Some((path.strip_prefix(&prefix)?.to_lowercase(), *line)));
+        let (file, line) = (file.display().to_string(), *line);
+        Some(DeclaredResource { file, line, field_lines: fields.collect(), ..DeclaredResource::default() })
     }
 
     /// Whether a deployment uploads this object.

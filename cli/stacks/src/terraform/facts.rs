@@ -49,7 +49,14 @@ impl Run<'_> {
             ids.retain(|id| resource.exists() && taken.insert(id.clone()));
             if !ids.is_empty() {
                 let FindingResource { stack, logical_id: address, file, line, .. } = named.clone();
-                facts.declarations.push(DeclaredResource { ids, stack, address, file, line });
+                facts.declarations.push(DeclaredResource {
+                    field_lines: BTreeMap::new(),
+                    ids,
+                    stack,
+                    address,
+                    file,
+                    line,
+                });
             }
             if let Some(account) = self.assumed_account {
                 facts.doubts.extend(doubts::of_assumed_account(resource, self.state, account));
@@ -167,6 +174,7 @@ impl Run<'_> {
         let (file, line) =
             block.and_then(own_place).map_or((String::new(), 0), |(file, line)| ((self.shown)(file), line));
         FindingResource {
+            field: String::new(),
             // The address has the type.
             resource_type: if type_name == SERVICE { SERVICE_TYPE } else { "Resource" }.to_owned(),
             id: format!("{}/{address}", self.stack),

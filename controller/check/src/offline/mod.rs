@@ -13,7 +13,6 @@ mod guesses;
 mod keys;
 mod names;
 mod parts;
-mod places;
 mod record;
 mod refusals;
 mod resource;
@@ -81,8 +80,6 @@ pub struct Deployment {
     records: BTreeMap<String, record::Record>,
     /// See [`Outside::account`].
     saved: Option<saved::Saved>,
-    /// See [`Self::learn_places`]. Each path starts with its stack's name, and is in lower case.
-    places: places::Places,
     /// The deployment whose stacks this one updates.
     earlier: Option<Arc<update::Earlier>>,
 }
@@ -107,7 +104,6 @@ impl Deployment {
             existing: BTreeMap::new(),
             records: BTreeMap::new(),
             saved: None,
-            places: BTreeMap::new(),
             earlier: None,
         };
         deployment.set_up()?;
@@ -154,13 +150,13 @@ impl Deployment {
     #[must_use]
     pub fn examine(&self) -> (Vec<Finding>, Vec<ServiceCoverage>) {
         let account = self.account();
-        let mut findings = self.placed(crate::examine(&account));
+        let mut findings = crate::examine(&account).into_findings();
         findings.iter_mut().for_each(|finding| self.doubts.weigh(finding));
         let mut services = crate::coverage(&account, findings.iter());
         let absent = self.absent.iter().filter_map(|entry| entry.service.clone()).collect();
         let absent = self.absent.iter().zip(crate::locate::locate_resources(&account, absent));
         services.extend(absent.map(|(entry, service)| ServiceCoverage { service: Some(service), ..entry.clone() }));
-        findings.extend(self.placed(self.report.clone()).into_iter().map(gaps::name_resources));
+        findings.extend(self.report.clone().into_findings().into_iter().map(gaps::name_resources));
         findings.sort_by_key(Finding::verdict);
         crate::locate(&account, &mut findings);
         crate::values::remove_repetitions(&mut findings);

@@ -176,8 +176,9 @@ impl StackRun<'_> {
         if blame == Blame::Quota {
             self.deployment.report.add(gaps::above_quota(resource.clone()).at(field));
         }
-        let draft = gaps::refused(&self.itself(), resource, blame, message, fix);
-        self.deployment.report.add(draft.at(field));
+        let draft =
+            gaps::refused(&self.itself(), FindingResource { field: field.to_owned(), ..resource }, blame, message, fix);
+        self.deployment.report.add(draft);
     }
 
     fn report_mistakes(&mut self, template: &Template<'_>) {

@@ -55,9 +55,9 @@ impl Mask {
 
     /// The type and the place are written in the stack's files, so they are no secret, and readers need them.
     fn hide_in_resource(&self, resource: &mut FindingResource) {
-        let FindingResource { resource_type, id, name, region, stack, logical_id, file, line: _ } = resource;
+        let FindingResource { resource_type, id, name, region, stack, logical_id, file, line: _, field } = resource;
         [id, name, region, stack].into_iter().for_each(|text| self.hide_in(text));
-        [resource_type, logical_id, file].into_iter().for_each(|text| *text = printable(text));
+        [resource_type, logical_id, file, field].into_iter().for_each(|text| *text = printable(text));
     }
 }
 

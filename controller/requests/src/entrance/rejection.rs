@@ -13,12 +13,12 @@ pub struct Rejection {
     /// As AWS words it.
     pub error: AwsError,
     /// The path of the wrong field if AWS's text doesn't name it, or an empty text.
-    pub member: String,
+    pub member: Box<str>,
 }
 
 impl From<AwsError> for Rejection {
     fn from(error: AwsError) -> Self {
-        Self { error, member: String::new() }
+        Self { error, member: Box::default() }
     }
 }
 
@@ -70,7 +70,7 @@ impl Rejection {
         }
         let text = wrong_type(&text, &path).unwrap_or(text);
         let path = if path == "." { String::new() } else { path };
-        Self { member: path, error: refused(Gap, "SerializationException", text) }
+        Self { member: path.into(), error: refused(Gap, "SerializationException", text) }
     }
 }
 

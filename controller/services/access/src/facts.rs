@@ -11,7 +11,7 @@ use crate::{GLOBAL, ensure};
 
 /// The name of the write that stores a [`ProjectFactsRow`].
 pub const PUT: &str = "access:PutProjectFacts";
-/// The same for a row that has sealed values, which earlier releases would drop.
+/// The same for a row that has sealed values or names fields, which earlier releases would drop.
 pub const PUT_WITH_SECRETS: &str = "access:PutProjectFactsWithSecrets";
 /// Larger facts are refused, because they must fit into one entry of the log.
 const FACTS_KIB_MAX: usize = 480;
@@ -39,8 +39,18 @@ pub fn of(state: &State, project: &str) -> ProjectFactsRow {
 
 /// The oldest write that can store a row.
 #[must_use]
-pub const fn write_for(row: &ProjectFactsRow) -> &'static str {
-    if row.sealed_values.is_empty() { PUT } else { PUT_WITH_SECRETS }
+pub fn write_for(row: &ProjectFactsRow) -> &'static str {
+    let is_old = row.sealed_values.is_empty() && row.facts.clone().map(without_fields) == row.facts;
+    if is_old { PUT } else { PUT_WITH_SECRETS }
+}
+
+/// The facts as [`PUT`] can store them.
+#[must_use]
+pub fn without_fields(mut facts: ProjectFacts) -> ProjectFacts {
+    facts.declarations.iter_mut().for_each(|declaration| declaration.field_lines.clear());
+    let of_findings = facts.findings.iter_mut().flat_map(|one| one.resource.iter_mut().chain(&mut one.affected));
+    of_findings.chain(&mut facts.absent_services).for_each(|resource| resource.field.clear());
+    facts
 }
 
 /// The checks that need no state.

@@ -73,7 +73,9 @@ pub fn mask_rule(rule: &mut Rule) {
 
 /// `None` unless the text is a URL with credentials.
 fn without_credentials(text: &str) -> Option<String> {
-    let (scheme, rest) = text.split_once("://").filter(|(scheme, _)| matches!(*scheme, "http" | "https"))?;
+    let (scheme, rest) = text
+        .split_once("://")
+        .filter(|(scheme, _)| ["http", "https"].iter().any(|web| scheme.eq_ignore_ascii_case(web)))?;
     let authority = rest.split('/').next()?;
     let (credentials, address) = rest.split_at(authority.rfind('@')?);
     Some(match credentials.split_once(':') {

@@ -48,7 +48,8 @@ impl LocalProjects for LocalProjectsApi {
             let stored = facts::of(&self.core.read_strong().await?.state, &project.name);
             // During an upgrade from a release that can't store the values, only the deploying command masks them.
             let can_seal = self.core.next_schema() >= SCHEMA_SEALED || self.core.can_finish_upgrade();
-            let values = if can_seal { values } else { Vec::new() };
+            let (given, values) =
+                if can_seal { (given, values) } else { (given.map(facts::without_fields), Vec::new()) };
             let sealed_values = sensitive::seal(self.core.host().vault(), &stored, values).map_err(ApiError::from)?;
             // Every deployment states its facts, and only a change may end an upgrade.
             changed = Some(ProjectFactsRow { project: project.name.clone(), facts: given, sealed_values })

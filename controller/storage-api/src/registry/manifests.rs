@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use axum::body::{Body, to_bytes};
 use axum::http::StatusCode;
 use axum::response::Response;
-use drydock_aws_http::{header};
+use drydock_aws_http::header;
 use drydock_service_io::storage::images::image_id;
 use drydock_storage::blobs::MANIFEST_BYTES_MAX;
 use serde_json::{Value, json};

@@ -1,9 +1,9 @@
 //! The fields of requests and responses in which S3 departs from its model, or which only the port can write.
 
 use aws_smithy_types::date_time::{DateTime, Format};
-use axum::http::{Uri};
-use drydock_aws_http::failure::{Failure};
-use drydock_aws_http::{header};
+use axum::http::Uri;
+use drydock_aws_http::failure::Failure;
+use drydock_aws_http::header;
 use drydock_kit::Query;
 use drydock_model::error::ExceptionName;
 use drydock_protocols::{Misfit, Model};

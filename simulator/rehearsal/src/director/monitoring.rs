@@ -11,7 +11,7 @@ use drydock_proto::raft::Measurements;
 use drydock_requests::Request;
 use drydock_simulator::machine::SERVICES;
 use drydock_simulator::timers::SharedMetrics;
-use drydock_simulator::{EPOCH_MS, Time, World, tables};
+use drydock_simulator::{EPOCH_MS, Time, Watch, World, tables};
 use drydock_state::row::ServiceRow;
 use drydock_state::{Document as _, State, TaskKey};
 use serde_json::{Map, Value, json};
@@ -46,7 +46,7 @@ pub(super) struct Monitoring {
 }
 
 impl Monitoring {
-    pub(super) fn of(scenario: &Scenario, world: &mut World) -> Self {
+    pub(super) fn of(scenario: &Scenario, world: &mut World<Watch>) -> Self {
         Self { metrics: scenario.is_monitored().then(|| world.run_timers()), cpu_micros: BTreeMap::new() }
     }
 }

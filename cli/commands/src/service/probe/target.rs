@@ -8,8 +8,8 @@ use drydock_edge::probe::Destination;
 use drydock_explain::address::{leads_to, target_groups};
 use drydock_proto::ecs::Service;
 use drydock_proto::elasticloadbalancingv2::{DescribeTargetGroupAttributesInput, ProtocolEnum, Rule};
-use drydock_rehearsal::{DEREGISTRATION_DELAY};
-use http::{Uri};
+use drydock_rehearsal::DEREGISTRATION_DELAY;
+use http::Uri;
 
 use super::report::Settings;
 use crate::service::traffic::{self, Route};
