@@ -1,18 +1,18 @@
-//! ARCHITECTURE §1: which crate may depend on which. Reads `cargo metadata`, so an arrow that only a Cargo.toml shows is seen.
+//! Which crate may depend on which. Reads `cargo metadata`, so an arrow that only a Cargo.toml shows is seen.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use drydock_tests::workspace;
 use serde_json::Value;
 
-/// One row of ARCHITECTURE §1's table.
+/// The borders of one crate.
 struct Row {
     krate: &'static str,
-    /// The row's "may depend on", as far as it is ours. What these may depend on is allowed too.
+    /// Our own crates that it may depend on. What these may depend on is allowed too.
     ours: &'static [&'static str],
     /// Direct dependencies on others. `None`: anything that `never` doesn't name.
     others: Option<&'static [&'static str]>,
-    /// The row's "never knows": not even through another crate.
+    /// What it must not reach, even through another crate.
     never: &'static [&'static str],
 }
 
@@ -301,22 +301,30 @@ const TABLE: &[Row] = &[
     Row { krate: "drydock-project", ours: &["drydock-terraform"], others: None, never: SERVERS },
     Row {
         krate: "drydock-simulate",
-        ours: &["drydock-client", "drydock-controller", "drydock-node-agent", "drydock-rehearsal"],
+        ours: &["drydock-controller", "drydock-node-agent", "drydock-rehearsal", "drydock-stand-ins"],
         others: None,
         never: &[],
     },
-    Row { krate: "drydock-commands", ours: &["drydock-simulate"], others: None, never: &[] },
-    Row { krate: "drydock-local", ours: &["drydock-commands", "drydock-project"], others: None, never: &[] },
+    // Every command may call it, so it knows none of them, and gets its cluster from its caller.
+    Row {
+        krate: "drydock-stacks",
+        ours: &["drydock-check", "drydock-project", "drydock-provider", "drydock-rehearsal"],
+        others: None,
+        never: &["drydock-controller", "drydock-node-agent", "bollard"],
+    },
+    Row { krate: "drydock-commands", ours: &["drydock-simulate", "drydock-stacks"], others: None, never: &[] },
+    Row { krate: "drydock-local", ours: &["drydock-commands"], others: None, never: &[] },
+    Row { krate: "drydock-check-command", ours: &["drydock-local"], others: None, never: &[] },
     Row { krate: "drydock-stand-ins", ours: &["drydock-account", "drydock-client"], others: None, never: SERVERS },
     Row { krate: "drydock-terraform", ours: &["drydock-stand-ins"], others: None, never: SERVERS },
     Row { krate: "drydock-provider", ours: &["drydock-stand-ins"], others: None, never: SERVERS },
+    Row { krate: "drydock-dev", ours: &["drydock-local"], others: None, never: &[] },
     Row {
-        krate: "drydock-dev",
-        ours: &["drydock-local", "drydock-provider", "drydock-terraform"],
+        krate: "drydock-cli",
+        ours: &["drydock-check-command", "drydock-dev"],
         others: None,
-        never: &[],
+        never: &["drydock-fault-tests"],
     },
-    Row { krate: "drydock-cli", ours: &["drydock-dev"], others: None, never: &["drydock-fault-tests"] },
     Row { krate: "drydock-recordings", ours: &["drydock-simulator"], others: None, never: &[] },
     Row { krate: "drydock-tests", ours: &["drydock-cli", "drydock-recordings"], others: None, never: &[] },
     Row { krate: "drydock-sdk-tests", ours: &["drydock-tests"], others: None, never: &[] },
@@ -403,7 +411,7 @@ fn every_crate_has_a_row_and_every_row_a_crate() {
     let workspace = read();
     let crates: BTreeSet<&str> = workspace.direct.keys().map(String::as_str).collect();
     let rows: BTreeSet<&str> = TABLE.iter().map(|row| row.krate).collect();
-    assert_eq!(crates, rows, "ARCHITECTURE.md's table of crates and the workspace differ");
+    assert_eq!(crates, rows, "the table of crates and the workspace differ");
 }
 
 #[test]
@@ -425,7 +433,7 @@ fn no_arrow_that_the_design_lacks() {
             }
         }
     }
-    assert!(wrong.is_empty(), "arrows that ARCHITECTURE.md's table of crates doesn't have:\n{}", wrong.join("\n"));
+    assert!(wrong.is_empty(), "arrows that the table of crates doesn't have:\n{}", wrong.join("\n"));
 }
 
 #[test]
@@ -453,7 +461,7 @@ fn what_a_crate_never_knows_is_out_of_its_reach() {
             }
         }
     }
-    assert!(wrong.is_empty(), "ARCHITECTURE.md, \"never uses\":\n{}", wrong.join("\n"));
+    assert!(wrong.is_empty(), "crates that reach too far:\n{}", wrong.join("\n"));
 }
 
 #[test]
@@ -518,4 +526,57 @@ fn no_crate_is_too_large() {
     assert!(lines.contains_key("controller"));
     lines.retain(|_, count| *count > CRATE_LINES_MAX);
     assert!(lines.is_empty(), "split these crates along their jobs: {lines:?}");
+}
+
+/// Dependencies are transitive in the table, which would let a command deploy stacks in a way of its own.
+#[test]
+fn only_the_library_of_stacks_reads_and_runs_terraform() {
+    let workspace = read();
+    let users = |tool: &str| -> Vec<&str> {
+        let uses = |dependencies: &[(String, bool)]| dependencies.iter().any(|(name, _)| name == tool);
+        workspace.direct.iter().filter(|(_, all)| uses(all)).map(|(name, _)| name.as_str()).collect()
+    };
+    assert_eq!(users("drydock-terraform"), ["drydock-project", "drydock-stacks"]);
+    // The program is its own proxy.
+    assert_eq!(users("drydock-provider"), ["drydock-cli", "drydock-stacks"]);
+}
+
+#[test]
+fn the_commands_import_each_other_in_no_circle() {
+    let mut imports = BTreeMap::<String, BTreeSet<String>>::new();
+    for file in workspace::files(&[".rs"]).unwrap() {
+        let Some(path) = file.path.strip_prefix("cli/commands/src/") else { continue };
+        let module = path.split(['/', '.']).next().unwrap();
+        let is_top = !path.trim_suffix("/mod.rs").contains('/');
+        let starts = ["crate::"].into_iter().chain(is_top.then_some("super::"));
+        for rest in starts.flat_map(|start| file.text.split(start).skip(1)) {
+            let paths = rest.strip_prefix('{').map_or(rest.split([',', ';']).next(), |list| list.split('}').next());
+            let names = paths.unwrap().split(',').filter_map(|path| path.trim().split([':', '(', ' ']).next());
+            imports
+                .entry(module.to_owned())
+                .or_default()
+                .extend(names.filter(|name| *name != module).map(str::to_owned));
+        }
+    }
+    let modules: BTreeSet<String> = imports.keys().cloned().collect();
+    assert_eq!(imports["shared"].intersection(&modules).count(), 0, "shared imports {:?}", imports["shared"]);
+    assert!(imports["service"].contains("shared"));
+    while let Some(leaf) = imports.iter().find(|(_, used)| used.iter().all(|name| !imports.contains_key(name))) {
+        imports.remove(&leaf.0.clone());
+    }
+    assert!(imports.is_empty(), "move what these share into `shared`: {imports:#?}");
+}
+
+#[test]
+fn the_architecture_is_short_and_leads_to_every_crate() {
+    let page = std::fs::read_to_string(workspace::root().join("ARCHITECTURE.md")).unwrap();
+    assert!(page.len() <= 20_000, "it has {} bytes", page.len());
+    let named: BTreeSet<&str> = page.split('`').skip(1).step_by(2).collect();
+    for manifest in workspace::files(&["Cargo.toml"]).unwrap() {
+        let Some(folder) = manifest.path.strip_suffix("/Cargo.toml") else { continue };
+        assert!(named.contains(folder.trim_prefix("controller/services/")), "it doesn't name {folder}");
+    }
+    let is_path = |text: &&str| text.split_once('/').is_some_and(|(top, _)| workspace::root().join(top).is_dir());
+    let mut paths = named.into_iter().filter(|text| !text.contains(' ')).filter(is_path);
+    assert_eq!(paths.find(|path| !workspace::root().join(path).exists()), None);
 }
