@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use drydock_client::output::{Room, words};
 use drydock_commands::ps::rows::Row;
-use drydock_commands::service;
 use drydock_commands::service::description::{self, Beside, description};
 use drydock_commands::shared::{lines, wait};
 use drydock_commands::status::clusters::ClusterOverview;

@@ -124,6 +124,7 @@ fn declarations_place_and_name_the_resources_of_findings() {
         address: address.into(),
         file: "main.tf".into(),
         line,
+        ..Default::default()
     });
     let (findings, service) =
         check(&deployed, ProjectFacts { declarations: declarations.collect(), ..Default::default() });

@@ -482,6 +482,7 @@ pub(super) fn missing_keys(root: &Value, scope: &Scope) -> BTreeSet<String> {
 
 #[cfg(test)]
 pub(super) mod tests {
+    use drydock_check::offline::{Deployment, Names, Stack};
     use drydock_cloudformation::to_json;
 
     use super::*;
@@ -555,6 +556,25 @@ Resources:
             "arn:aws:ssm:eu-west-1:000000000000:parameter/c",
         ];
         assert_eq!(Vec::from_iter(survey.literals.keys()), expected);
+    }
+
+    #[test]
+    fn a_check_misses_the_same_values_and_marks_them_alike() {
+        let parent = PARENT.replace("Type: String, Default: dev", "Type: String");
+        let parameters = BTreeMap::from([("Env".to_owned(), placeholder::of("parameter.Env"))]);
+        let roots = [(ROOT, &*parent), ("child.yaml", CHILD)].map(|(key, body)| (key.into(), to_json(body).unwrap()));
+        let survey = survey(&roots.into(), "shop", &parameters, &scope(), &Known::default());
+        let of_store = survey.typed.keys().chain(survey.stored.keys()).map(|name| ("ssm", name));
+        let imports = survey.imports.keys().map(|name| ("import", name));
+        let secrets = survey.secrets.keys().map(|name| ("secret", name));
+        let all = parameters.keys().map(|name| ("parameter", name)).chain(of_store).chain(imports).chain(secrets);
+
+        let mut deployment = Deployment::new(scope(), 0).unwrap();
+        let files = [("child.yaml".to_owned(), CHILD.to_owned())].into();
+        deployment.deploy(&Stack { name: "shop".into(), template: parent, files, ..Stack::default() }).unwrap();
+        let names = Names::of(&deployment);
+        let known = all.map(|(kind, name)| names.readable(&placeholder::of(&format!("{kind}.{name}"))));
+        assert_eq!(Vec::from_iter(known), ["${Env}", "${/zone}", "${/db/name}", "${${Env}-net}", "${team/db}"]);
     }
 
     #[test]

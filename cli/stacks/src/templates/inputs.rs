@@ -94,3 +94,18 @@ impl StackInputs {
         Ok(())
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_parameter_has_the_forms_of_the_aws_cli() {
+        let value = |value: &str| Ok(Parameter::Value("A".into(), value.into()));
+        assert_eq!(parameter("A=b=c"), value("b=c"));
+        assert_eq!(parameter("A=file://b"), value("file://b"));
+        assert_eq!(parameter(r"ParameterKey=A,ParameterValue=b\,c"), value("b,c"));
+        assert_eq!(parameter("file://a=b.json"), Ok(Parameter::File("a=b.json".into())));
+        assert!(parameter("A").is_err());
+    }
+}

@@ -372,16 +372,6 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_parameter_has_the_forms_of_the_aws_cli() {
-        let value = |value: &str| Ok(Parameter::Value("A".into(), value.into()));
-        assert_eq!(parameter("A=b=c"), value("b=c"));
-        assert_eq!(parameter("A=file://b"), value("file://b"));
-        assert_eq!(parameter(r"ParameterKey=A,ParameterValue=b\,c"), value("b,c"));
-        assert_eq!(parameter("file://a=b.json"), Ok(Parameter::File("a=b.json".into())));
-        assert!(parameter("A").is_err());
-    }
-
-    #[test]
     fn a_dynamic_reference_is_not_the_path_of_a_nested_template() {
         let nested =
             |url: &str| serde_json::json!({"Type": "AWS::CloudFormation::Stack", "Properties": {"TemplateURL": url}});
