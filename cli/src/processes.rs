@@ -382,7 +382,7 @@ fn stopped(with_parent: bool) -> impl Future<Output = ()> + Send {
     }
 }
 
-/// Log lines go to stderr; `DRYDOCK_LOG` says which (`info` otherwise; `debug`, `drydock_controller=debug,info` …).
+/// Log lines go to stderr; `DRYDOCK_LOG` says which (`info` otherwise; `debug`, `drydock=debug,info` …).
 fn log_to_stderr() {
     let filter = EnvFilter::try_from_env("DRYDOCK_LOG").unwrap_or_else(|_| EnvFilter::new("info"));
     let lines = tracing_subscriber::fmt().with_writer(std::io::stderr).with_ansi(false).with_env_filter(filter);

@@ -118,12 +118,20 @@ fn parse(path: &Path) -> Option<Node> {
 impl Unit {
     pub(crate) fn read(folder: &Path) -> Self {
         let mut unit = Self::default();
-        let reading = Reading { folder, budget: Budget::default(), configurations: RefCell::default() };
+        let [reading, certain] = [true, false].map(|guesses_variables| Reading {
+            folder,
+            guesses_variables,
+            budget: Budget::default(),
+            configurations: RefCell::default(),
+        });
         let Some(own) = reading.file(folder.join(FILE_NAME)) else { return unit };
         let included: Vec<File<'_>> =
             own.body.blocks("include").filter_map(|block| reading.file(own.included(block)?)).collect();
         for file in included.iter().chain([&own]) {
             let value = |block: &Node, name: &str| file.argument(block, name).filter(|value| value != UNKNOWN);
+            // Nothing is left out on a guess.
+            let strict = certain.file(file.path.clone());
+            let flag = |block: &Node, name: &str| strict.as_ref()?.argument(block, name)?.as_bool();
             if let Some(Value::String(source)) = file.body.blocks("terraform").find_map(|block| value(block, "source"))
             {
                 let is_local = source.starts_with(['.', '/']);
@@ -131,14 +139,14 @@ impl Unit {
             }
             let mut paths = Vec::new();
             for block in file.body.blocks("dependency") {
-                paths.extend(value(block, "config_path").filter(|_| value(block, "enabled") != Some(false.into())));
+                paths.extend(value(block, "config_path").filter(|_| flag(block, "enabled") != Some(false)));
             }
             for block in file.body.blocks("dependencies") {
                 paths.extend(value(block, "paths").and_then(|list| list.as_array().cloned()).unwrap_or_default());
             }
             let folders = paths.iter().filter_map(Value::as_str).map(|path| path.trim_end_matches(FILE_NAME));
             unit.dependencies.extend(folders.map(|path| resolve(folder, path)));
-            unit.is_skipped = value(&file.body, "skip").map_or(unit.is_skipped, |skip| skip == true);
+            unit.is_skipped = flag(&file.body, "skip").unwrap_or(unit.is_skipped);
             unit.files.push(file.path.clone());
         }
         // The inputs come last, so that they can't use up the budget that the paths need.
@@ -155,6 +163,8 @@ impl Unit {
 struct Reading<'a> {
     /// The unit's folder.
     folder: &'a Path,
+    /// Whether `get_env` gives its default.
+    guesses_variables: bool,
     budget: Budget,
     configurations: RefCell<BTreeMap<PathBuf, Option<Value>>>,
 }
@@ -221,7 +231,7 @@ impl Names for File<'_> {
         let (folder, first) = (self.reading.folder, arguments.first().and_then(Value::as_str));
         let first = first.filter(|text| *text != UNKNOWN);
         let path = match name {
-            "get_env" => return arguments.get(1).cloned(),
+            "get_env" => return arguments.get(1).filter(|_| self.reading.guesses_variables).cloned(),
             "read_terragrunt_config" => return self.reading.configuration(resolve(folder, first?)),
             // In a module, these three would need the place of its copy.
             "basename" => file_name(Path::new(first?)).into(),
@@ -238,5 +248,18 @@ impl Names for File<'_> {
             _ => return None,
         };
         Some(path.display().to_string().into())
+    }
+
+    #[test]
+    fn a_unit_is_skipped_only_for_certain() {
+        for (skip, expected) in [
+            (r#""a" != "b""#, true),
+            (r#"get_env("STAGE", "dev") != "prod""#, false),
+            (r#""${get_env("STAGE")}-eu" != "prod-eu""#, false),
+        ] {
+            let folder = tempfile::tempdir().unwrap();
+            std::fs::write(folder.path().join(FILE_NAME), format!("skip = {skip}")).unwrap();
+            assert_eq!(Unit::read(folder.path()).is_skipped, expected, "{skip}");
+        }
     }
 }

@@ -17,11 +17,12 @@ pub(crate) fn call(name: &str, facts: &[Fact], guesses: bool) -> Option<Fact> {
     let result = match (name, facts) {
         ("tolist" | "toset" | "tomap" | "tostring" | "sensitive" | "nonsensitive", [only])
         | ("abspath" | "pathexpand" | EXPANSION, [only]) => return Some(only.clone()),
-        ("keys", [only @ Fact { known: Known::Object(fields), .. }]) => {
+        // An object whose nulls a loop has dropped still has their keys here.
+        ("keys", [only @ Fact { known: Known::Object(fields), .. }]) if guesses => {
             return Some(Fact::list(fields.keys().cloned().map(Fact::scalar)).with(&only.outline()));
         }
         ("keys", [only]) => return Some(Fact::items(only.key()).with(&only.outline())),
-        ("values", [Fact { known: Known::Object(fields), .. }]) => Fact::list(fields.values().cloned()),
+        ("values", [Fact { known: Known::Object(fields), .. }]) if guesses => Fact::list(fields.values().cloned()),
         ("sort" | "distinct" | "compact" | "reverse" | "values", [only]) => Fact::items(only.item()),
         ("lower", [only]) => Fact::scalar(only.text()?.to_lowercase()),
         ("upper", [only]) => Fact::scalar(only.text()?.to_uppercase()),
@@ -122,8 +123,10 @@ fn merged(maps: &[Fact]) -> Fact {
 
 fn concatenated(lists: &[Fact]) -> Fact {
     let known = lists.iter().map(|list| if let Known::List(items) = &list.known { Some(&items[..]) } else { None });
-    let result = match known.collect::<Option<Vec<_>>>().map(|lists| lists.concat()) {
-        Some(items) if items.len() <= LENGTH_MAX => Known::List(items.into()).into(),
+    let result = match known.collect::<Option<Vec<_>>>() {
+        Some(all) if all.iter().map(|items| items.len()).sum::<usize>() <= LENGTH_MAX => {
+            Known::List(all.concat().into()).into()
+        }
         _ => Fact::items(Fact::either(lists.iter().map(Fact::item))),
     };
     lists.iter().fold(result, |result, list| result.with(&list.outline()))

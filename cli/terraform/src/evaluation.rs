@@ -187,7 +187,13 @@ fn binary(operator: BinaryOperator, left: &Fact, right: &Fact, guesses: bool) ->
         }
         Eq | NotEq if guesses => {
             let [left, right] = [left, right].map(Fact::guess);
-            (left != UNKNOWN && right != UNKNOWN).then(|| (left == right) == (operator == Eq))
+            // A text with unknown parts is only known not to be blank.
+            let is_open = |one: &Value, other: &Value| {
+                one == UNKNOWN
+                    || (one.as_str().is_some_and(|text| text.contains(UNKNOWN))
+                        && other.as_str().is_some_and(|text| !text.is_empty()))
+            };
+            (!is_open(&left, &right) && !is_open(&right, &left)).then(|| (left == right) == (operator == Eq))
         }
         // A text from the environment may yet be converted to the other side's type.
         Eq | NotEq => left

@@ -44,6 +44,7 @@ pub(super) async fn watch(core: Arc<Core>) {
         tokio::time::sleep(LOOK_EVERY).await;
         let projects = core.view.now().state.local_projects();
         for project in deployments.end_silent(projects, |name| core.activities.last_report(name), Instant::now()) {
+            // This could undo a write of the same moment, but only a command that has gone silent writes its project.
             if let Err(error) = Box::pin(core.membership::<_, u64>(write_for(&project), &project)).await {
                 tracing::warn!(project = project.name, %error, "an abandoned deployment couldn't be ended, and is tried again");
             }

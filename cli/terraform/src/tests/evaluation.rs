@@ -44,7 +44,7 @@ fn known_values_are_computed_for_both_purposes() {
             json!([true, "*", "*", true, "*"]),
         ),
         (r#"[{ 80 = "a", 443 = "b" }[local.b.port], ["a", "b"].1, element(["a", "b"], 0)]"#, json!(["a", "b", "a"])),
-        ("[keys(local.b), values(local.b), length(local.b)]", json!([["name", "port"], ["web", 80], 2])),
+        ("length(local.b)", json!(2)),
         (r#"[upper(trimspace(" a\n")), lower("A"), join("-", ["a", var.x, 1])]"#, json!(["A", "a", "a-*-1"])),
         (r#"[format("%s:%d/%v", "a", 1, var.x), format("%05d", 1), format("%s")]"#, json!(["a:1/*", "*", "*"])),
         (
@@ -67,6 +67,7 @@ fn only_a_guess_takes_the_known_parts_for_the_whole() {
     for (expression, expected) in [
         ("merge(var.x, { a = 1 })", json!({ "a": 1 })),
         ("concat(var.x, [1])", json!([1])),
+        ("keys({ for k, v in { a = 1, b = null } : k => v if v != null })", json!(["a"])),
         ("{ (var.x) = 1, b = 2 }", json!({ "*": 1, "b": 2 })),
         (r#"lookup({ a = 1, b = 2 }, var.x, 3)"#, json!(3)),
         (r#"{ a = 1 }.optional == null"#, json!(true)),

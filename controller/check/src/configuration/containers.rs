@@ -123,7 +123,7 @@ fn examine_exec(workload: &Workload<'_>, report: &mut Report) {
         let draft = EXEC_READ_ONLY
             .found(verdict, workload.definition_resource.clone(), cause)
             .at(format!("containerDefinitions/{index}/readonlyRootFilesystem"))
-.symptom("ExecuteCommand fails with \"The execute command failed due to an internal error\".")
+            .symptom("ExecuteCommand fails with \"The execute command failed due to an internal error\".")
             .evidence(format!("ECS Exec is enabled for {}.", describe(&workload.resource)))
             .fix("Set readonlyRootFilesystem to false, or mount writable volumes at /var/lib/amazon and /var/log/amazon.");
         report.add(draft.affects(&workload.resource));

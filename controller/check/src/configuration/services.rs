@@ -215,7 +215,7 @@ fn examine_percentages(workload: &Workload<'_>, service: &ServiceRow, report: &m
     let draft = NO_ROOM
         .would_fail(workload.resource.clone(), "A deployment can neither stop an old task nor start a new one.")
         .at("deploymentConfiguration/maximumPercent")
-.symptom("The next deployment hangs with the event \"was unable to stop or start tasks during a deployment\".")
+        .symptom("The next deployment hangs with the event \"was unable to stop or start tasks during a deployment\".")
         .evidence(format!(
             "With a desired count of {count}, minimumHealthyPercent {minimum} and maximumPercent {maximum} both round to {count}."
         ))

@@ -70,14 +70,14 @@ pub fn to_tree(text: &str) -> Option<Node> {
     }
 }
 
-/// The template's tree, if its lines are those of a file.
-fn tree_of_file(text: &str) -> Option<Node> {
-    if text.ends_with(COMBINED) { None } else { to_tree(text) }
-}
-
 /// The line of the value at a path, or of its nearest ancestor.
+///
+/// `apply` stores it in the reasons of failures, so the replay of a log must find a line in exactly the same templates. Those are the
+/// ones that can be read as YAML without their tabs and surrogates.
 pub(crate) fn line_of(text: &str, path: &[String]) -> Option<usize> {
-    tree_of_file(text)?.along(path).last().map(|(at, _)| at.line as usize)
+    let text = Some(text.trim_start_matches('\u{feff}')).filter(|text| !text.ends_with(COMBINED))?;
+    let documents = Builder::read(&text.replace('\t', " ").replace("\\ud", "\\u1").replace("\\uD", "\\u1")).ok()?;
+    documents.first()?.along(path).last().map(|(at, _)| at.line as usize)
 }
 
 /// The text with another value in place of the scalar at a path.
@@ -89,7 +89,7 @@ pub(super) fn with_value(text: &str, path: &[String], value: &Value) -> Option<S
 
 /// The line of each resource, by its logical id.
 pub(crate) fn resource_lines(text: &str) -> BTreeMap<String, usize> {
-    let root = tree_of_file(text);
+    let root = if text.ends_with(COMBINED) { None } else { to_tree(text) };
     let Some((_, Node { value: Tree::Object(resources), .. })) = root.as_ref().and_then(|root| root.part("Resources"))
     else {
         return BTreeMap::new();
@@ -198,6 +198,23 @@ impl Builder {
             Some((Tree::List(items), _)) => items.push(node),
             Some((Tree::Object(members), Some((name, at)))) => members.push(Member { name, at, node }),
             _ => self.documents.push(node),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_lines_that_apply_stores_stay_as_released() {
+        let json =
+            |description: &str| format!("{{\"Description\": \"{description}\",\n\t\"Resources\": {{\"A\": 1}}}}");
+        let yaml = "Description: |\n  \tfirst\n  second\nResources: {A: 1}".to_owned();
+        for (text, stored, shown) in [(json("\\ud83d\\ude00"), Some(2), 2), (json("\u{80}"), None, 2), (yaml, None, 4)]
+        {
+            let lines = (line_of(&text, &["Resources".into(), "A".into()]), resource_lines(&text)["A"]);
+            assert_eq!(lines, (stored, shown), "{text}");
         }
     }
 }
