@@ -3,7 +3,7 @@
 
 pub mod build;
 pub mod compose;
-mod ecs;
+pub mod ecs;
 pub mod init;
 mod names;
 pub mod plan;

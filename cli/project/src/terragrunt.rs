@@ -31,7 +31,7 @@ pub(crate) struct Unit {
     pub inputs: Map<String, Value>,
     /// Its own file and those that it includes.
     pub files: Vec<PathBuf>,
-    is_skipped: bool,
+    pub is_skipped: bool,
 }
 
 /// Whether a file is a part of a Terraform module.
@@ -248,18 +248,5 @@ impl Names for File<'_> {
             _ => return None,
         };
         Some(path.display().to_string().into())
-    }
-
-    #[test]
-    fn a_unit_is_skipped_only_for_certain() {
-        for (skip, expected) in [
-            (r#""a" != "b""#, true),
-            (r#"get_env("STAGE", "dev") != "prod""#, false),
-            (r#""${get_env("STAGE")}-eu" != "prod-eu""#, false),
-        ] {
-            let folder = tempfile::tempdir().unwrap();
-            std::fs::write(folder.path().join(FILE_NAME), format!("skip = {skip}")).unwrap();
-            assert_eq!(Unit::read(folder.path()).is_skipped, expected, "{skip}");
-        }
     }
 }

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use drydock_client::client::{Client, Kind};
 use drydock_client::failure::Failure;
-use drydock_client::load::request::SERVICE;
+use drydock_client::load::request::{SERVICE, TASK_DEFINITION};
 use drydock_client::load::{Loaded, Source, load};
 use drydock_client::options::{CLUSTER_DEFAULT, Options};
 use drydock_client::output::words::name_of;
@@ -63,7 +63,7 @@ pub(super) async fn run(arguments: &Arguments) -> Result<(), Failure> {
 }
 
 async fn definition(target: &Target, file: &Path, arguments: &Arguments) -> Result<Adapted, Failure> {
-    let (loaded, mut request) = plan::definition(file, &arguments.start_image)?;
+    let (loaded, mut request) = plan::definition(load(file, TASK_DEFINITION)?, &arguments.start_image)?;
     plan::check_containers("images", &arguments.start_image, &[&request])?;
     let changes = target.adapt(&mut request, |request, exists| adapt_definition(request, &arguments.env, exists));
     let changes = changes.await?;

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use drydock_client::failure::Failure;
 use drydock_client::load::request::{SERVICE, TASK_DEFINITION};
-use drydock_client::load::{LoadError, Loaded, Source, load};
+use drydock_client::load::{LoadError, Loaded, Source};
 use drydock_client::output::words::name_of;
 use drydock_client::service_flags::CreateFlags;
 use drydock_model::requests::services as rules;
@@ -16,6 +16,7 @@ use drydock_proto::ecs::{
     DeploymentControllerType, DeploymentStrategy, NetworkMode, RegisterTaskDefinitionRequest, ThresholdConfiguration,
     ThresholdType,
 };
+use drydock_stacks::read_request;
 use drydock_stand_ins::adapt::{self, Change, Resource};
 
 use super::Arguments;
@@ -89,7 +90,7 @@ pub fn read(arguments: &Arguments) -> Result<Plan, Failure> {
     let answers = &arguments.get;
     let mut plan = Plan { definitions: Vec::new(), services: Vec::new(), notes: Vec::new(), files: BTreeMap::new() };
     for file in &arguments.task_definition {
-        let (loaded, mut request) = definition(file, &arguments.start_image)?;
+        let (loaded, mut request) = definition(read_request(file, TASK_DEFINITION)?, &arguments.start_image)?;
         plan.notes.extend(loaded.notes);
         plan.files.insert(("AWS::ECS::TaskDefinition", request.family().to_owned()), loaded.source.declaration());
         fit_to_one_machine(&mut request);
@@ -101,7 +102,7 @@ pub fn read(arguments: &Arguments) -> Result<Plan, Failure> {
     check_containers("--image", &arguments.image, &definitions)?;
     check_containers("--start-image", &arguments.start_image, &definitions)?;
     for file in &arguments.service {
-        let Loaded { request, notes, source } = load(file, SERVICE)?;
+        let Loaded { request, notes, source } = read_request(file, SERVICE)?;
         plan.notes.extend(notes);
         check_service(&request, &source)?;
         let (mut request, mut changes) = completed(&request);
@@ -128,12 +129,11 @@ pub fn read(arguments: &Arguments) -> Result<Plan, Failure> {
     }
 }
 
-/// Reads and checks a task definition. Returns the file as it is, and its request with these images.
+/// Checks a task definition. Returns the file as it was read, and its request with these images.
 pub(super) fn definition(
-    file: &Path,
+    loaded: Loaded<RegisterTaskDefinitionRequest>,
     images: &[(String, String)],
 ) -> Result<(Loaded<RegisterTaskDefinitionRequest>, RegisterTaskDefinitionRequest), Failure> {
-    let loaded = load::<RegisterTaskDefinitionRequest>(file, TASK_DEFINITION)?;
     // The images come first, because the file may have a placeholder that isn't a valid name.
     let request = with_images(&loaded.request, images).unwrap_or_else(|| loaded.request.clone());
     adapt::check_definition(&request, &loaded.source)?;

@@ -37,6 +37,7 @@ use drydock_proto::ecs::{ListContainerInstancesRequest, Service};
 
 use self::templates::source::Wanted;
 
+pub use self::cloudformation::read_request;
 pub use self::confinement::relay_git;
 pub use self::site::{AppliedRoot, BUILD_LOCK, Site};
 

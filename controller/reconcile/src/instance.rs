@@ -1,4 +1,4 @@
-//! Health of container instances (ARCHITECTURE §4): when the tasks of one that went quiet are given up.
+//! Health of container instances: when the tasks of one that went quiet are given up.
 //!
 //! - An agent that is disconnected for less than `instance_lost_after_ms` changes nothing but that nothing new is
 //!   placed on its instance.

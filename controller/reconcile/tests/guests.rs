@@ -1,4 +1,4 @@
-//! Fargate in a cluster that no agent has joined: the hosts of another one run its tasks (ARCHITECTURE §4).
+//! Fargate in a cluster that no agent has joined: the hosts of another one run its tasks.
 #![allow(clippy::unwrap_used, clippy::expect_used, reason = "tests read better so")]
 
 use crate::support::laws::check_laws;

@@ -1,5 +1,4 @@
-//! What becomes of tasks when their instance drains, goes quiet, is lost or is deregistered (rule 2.4,
-//! ARCHITECTURE §4).
+//! What becomes of tasks when their instance drains, goes quiet, is lost or is deregistered (rule 2.4).
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::needless_pass_by_value, reason = "tests read better so")]
 
 use crate::support::script::check;

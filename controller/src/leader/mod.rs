@@ -1,5 +1,5 @@
 //! What only the leader does, as one object: it is made when this controller leads and everything before its election is
-//! applied, owns all tasks of the leader, and ends and awaits them all when it goes (ARCHITECTURE §4).
+//! applied, owns all tasks of the leader, and ends and awaits them all when it goes.
 
 mod drains;
 pub(crate) mod evidence;

@@ -1,5 +1,5 @@
 //! On whose container instances a cluster's tasks run. Those of a cluster run its own EC2 tasks. On Fargate nobody has
-//! instances: hosts that serve Fargate serve every cluster of their account (ARCHITECTURE §4). To another region, a host in
+//! instances: hosts that serve Fargate serve every cluster of their account. To another region, a host in
 //! `us-east-1a` is in that region's zone `a`.
 
 use std::borrow::Cow;

@@ -1,5 +1,6 @@
 //! How a leader takes the calls of clients.
 
+use drydock_consensus::ProposeError;
 use drydock_consensus::core::Input;
 use drydock_kit::Origin::Gap;
 use drydock_kit::{Query, refused};
@@ -9,6 +10,7 @@ use drydock_requests::{Request, entrance};
 use drydock_services::ALL;
 use drydock_state::{Command, Millis, Outcome};
 
+use super::alike::is_completed;
 use super::{Call, Controller, Out, Waits};
 use crate::shell::{self, Failure, RECORDER};
 
@@ -97,11 +99,6 @@ impl Controller {
     }
 }
 
-/// Whether clients send such a request as a controller would complete it, with blobs, sealed bytes or effects that the entrance would refuse.
-fn is_completed(request: &Request) -> bool {
-    matches!(request.name(), ("s3", "PutObject") | ("kms", "ImportKeyMaterial") | ("dynamodb", "CommitItems"))
-}
-
 /// A role configures the notifications of buckets, because they then wait for the leader's timer. Account settings need a principal.
 fn caller_of(command: &Command) -> &'static str {
     if let Command::Call(call) = command
@@ -114,4 +111,14 @@ fn caller_of(command: &Command) -> &'static str {
         return "arn:aws:iam::000000000000:root";
     }
     "client"
+}
+
+pub(super) fn fate_of(error: &ProposeError) -> Fate {
+    let text = error.to_string();
+    match error {
+        ProposeError::NotLeader { .. } | ProposeError::Superseded => Fate::Unavailable(text),
+        ProposeError::Overloaded => Fate::Overloaded(text),
+        ProposeError::TooLarge { .. } | ProposeError::Empty => Fate::Rejected(text),
+        ProposeError::Unknown | ProposeError::Stopped => Fate::Unknown(text),
+    }
 }

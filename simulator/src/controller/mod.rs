@@ -17,7 +17,7 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 use drydock_consensus::core::{Core, Input, PeerMessage, Resolved, Tag};
 use drydock_consensus::log_store::memory::{MemoryDisk, MemoryStore};
 use drydock_consensus::log_store::{Identity, LogStore, StoreError, WriteBatch};
-use drydock_consensus::{Config, MemberChange, Membership, ProposeError, RaftId, Role, SnapshotMeta};
+use drydock_consensus::{Config, MemberChange, Membership, RaftId, Role, SnapshotMeta};
 use drydock_leader::session::{End, Input as SessionInput};
 use drydock_leader::{Fate, Moment, Pace, Sight, Standstill};
 use drydock_model::arn::Scope;
@@ -27,7 +27,7 @@ use drydock_state::command::SCHEMA;
 use drydock_state::{Command, Envelope, Key, Millis, Outcome, Plan, State, codec};
 
 use self::alike::Known;
-pub use self::alike::{KeyId, RIGHT_KEY};
+use self::calls::fate_of;
 use self::clocks::Clocks;
 use self::file::Chunks;
 use self::planted::Stray;
@@ -38,6 +38,8 @@ use crate::machine::{Agreed, Entry, History, Machine, SERVICES, Told};
 use crate::random::Random;
 use crate::tampering::Tampering;
 use crate::timers::{Host, SharedMetrics};
+
+pub use self::alike::{KeyId, RIGHT_KEY};
 
 /// Names a client's call.
 pub type Call = u64;
@@ -588,15 +590,5 @@ impl Controller {
             }
             Resolved::Change { .. } | Resolved::Transfer { .. } | Resolved::Peer { .. } => {}
         }
-    }
-}
-
-fn fate_of(error: &ProposeError) -> Fate {
-    let text = error.to_string();
-    match error {
-        ProposeError::NotLeader { .. } | ProposeError::Superseded => Fate::Unavailable(text),
-        ProposeError::Overloaded => Fate::Overloaded(text),
-        ProposeError::TooLarge { .. } | ProposeError::Empty => Fate::Rejected(text),
-        ProposeError::Unknown | ProposeError::Stopped => Fate::Unknown(text),
     }
 }

@@ -547,15 +547,13 @@ fn the_commands_import_each_other_in_no_circle() {
     for file in workspace::files(&[".rs"]).unwrap() {
         let Some(path) = file.path.strip_prefix("cli/commands/src/") else { continue };
         let module = path.split(['/', '.']).next().unwrap();
+        let used = imports.entry(module.to_owned()).or_default();
         let is_top = !path.trim_suffix("/mod.rs").contains('/');
         let starts = ["crate::"].into_iter().chain(is_top.then_some("super::"));
         for rest in starts.flat_map(|start| file.text.split(start).skip(1)) {
             let paths = rest.strip_prefix('{').map_or(rest.split([',', ';']).next(), |list| list.split('}').next());
             let names = paths.unwrap().split(',').filter_map(|path| path.trim().split([':', '(', ' ']).next());
-            imports
-                .entry(module.to_owned())
-                .or_default()
-                .extend(names.filter(|name| *name != module).map(str::to_owned));
+            used.extend(names.filter(|name| *name != module).map(str::to_owned));
         }
     }
     let modules: BTreeSet<String> = imports.keys().cloned().collect();

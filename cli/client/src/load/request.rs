@@ -165,12 +165,34 @@ fn read(file: &Path, name: &str) -> Result<Vec<u8>, LoadError> {
 /// # Errors
 /// As [`load`].
 pub fn from_text<T: DeserializeOwned>(name: &str, text: &str, shape: Shape) -> Result<Loaded<T>, LoadError> {
-    let parse = if is_json(name, text) { json::parse } else { yaml::parse };
-    from_tree(name, text, |text, notes| {
-        let mut root = parse(text)?;
-        prepare(&mut root, shape, name, notes)?;
-        Ok(root)
-    })
+    from_tree(name, text, |text, notes| prepared(name, text, shape, &|_| {}, notes))
+}
+
+/// Like [`from_text`], but reads `copy`, which has the lines of the text, and lets `edit` change its tree.
+///
+/// # Errors
+/// As [`load`].
+pub fn from_edited<T: DeserializeOwned>(
+    name: &str,
+    text: &str,
+    copy: &str,
+    shape: Shape,
+    edit: &dyn Fn(&mut Node),
+) -> Result<Loaded<T>, LoadError> {
+    from_tree(name, text, |_, notes| prepared(name, copy, shape, edit, notes))
+}
+
+fn prepared(
+    name: &str,
+    text: &str,
+    shape: Shape,
+    edit: &dyn Fn(&mut Node),
+    notes: &mut Vec<String>,
+) -> Result<Node, Complaint> {
+    let mut root = if is_json(name, text) { json::parse(text) } else { yaml::parse(text) }?;
+    edit(&mut root);
+    prepare(&mut root, shape, name, notes)?;
+    Ok(root)
 }
 
 /// Reads the tree that `parse` makes of a text. `parse` may add notes.

@@ -87,6 +87,15 @@ impl Blanks {
         pieces
     }
 
+    /// A text as the file has it.
+    pub(super) fn restored(&self, text: &str) -> String {
+        let spell = |piece: Piece<'_>| match piece {
+            Piece::Text(text) => text.to_owned(),
+            Piece::Blank(blank) => blank.spelling.clone(),
+        };
+        self.pieces(text).into_iter().map(spell).collect()
+    }
+
     /// A text whose blanks have their values, or else what `unknown` gives.
     pub(super) fn filled(&self, text: &str, unknown: impl Fn(&Blank) -> String) -> String {
         let fill = |piece: Piece<'_>| match piece {

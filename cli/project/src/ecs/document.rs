@@ -24,7 +24,9 @@ pub(crate) enum Form {
 
 pub(crate) struct Document {
     pub path: PathBuf,
-    text: String,
+    pub(super) text: String,
+    /// The text with tokens for its blanks.
+    pub(super) marked: String,
     /// Without the envelope and the read-only fields of a response.
     pub(super) root: Node,
     pub(super) blanks: Blanks,
@@ -62,7 +64,7 @@ impl Document {
         let (marked, blanks) = Blanks::mark(&text, is_json, variables);
         let parsed = if is_json { json::parse(&marked) } else { yaml::parse_verbatim(&marked, "") };
         let complaint = match (blanks.0.iter().find(|blank| blank.is_directive), parsed) {
-            (None, Ok(root)) => return Ok(Self { path: path.to_owned(), text, root: unwrapped(root), blanks }),
+            (None, Ok(root)) => return Ok(Self { path: path.to_owned(), text, marked, root: unwrapped(root), blanks }),
             (None, Err(complaint)) => complaint,
             (Some(blank), _) => {
                 let message =

@@ -3,6 +3,7 @@
 
 mod blanks;
 mod document;
+mod open;
 mod properties;
 #[cfg(test)]
 mod tests;
@@ -11,6 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use drydock_client::failure::Failure;
+use drydock_cloudformation::COMBINED;
 use drydock_kit::resources::{items, text};
 use drydock_model::arn::{is_region_name, short_name};
 use drydock_model::capacity::is_fargate;
@@ -18,6 +20,7 @@ use serde_json::{Value, json};
 
 use self::document::field;
 pub(crate) use self::document::{Document, Form};
+pub use self::open::OpenFile;
 use self::properties::{Converter, Parameters};
 use crate::plan::Converted;
 use crate::project::resolve;
@@ -118,7 +121,7 @@ pub(crate) fn convert(source: &Source, folder: &Path, clusters: &mut Clusters) -
     let template = json!({ "Parameters": draft.parameters.declared, "Resources": resources });
     Ok(Conversion {
         stack: Converted {
-            template: format!("{template:#}\n"),
+            template: format!("{template:#}{COMBINED}"),
             parameters: BTreeMap::new(),
             places: LOGICAL_IDS.map(str::to_owned).into_iter().zip(places).chain(draft.places).collect(),
             invented_role: None,
@@ -145,13 +148,7 @@ impl Draft<'_> {
         if !read_only.is_empty() {
             self.notes.push(format!("{name}: these read-only fields are ignored: {}.", read_only.join(", ")));
         }
-        let mut converter = Converter {
-            document,
-            parameters: &mut self.parameters,
-            omissions: Vec::new(),
-            pointer: if form == Form::Service { "Service" } else { "TaskDefinition" }.to_owned(),
-            lines: BTreeMap::new(),
-        };
+        let mut converter = Converter::new(document, &mut self.parameters, form);
         let properties = converter.value(&document.root, &[]).unwrap_or_else(|| json!({}));
         self.notes.extend(converter.omissions.iter().map(|(line, text)| format!("{name}:{line}: {text}.")));
         self.places.extend(converter.lines.into_iter().map(|(pointer, line)| (pointer, (document.path.clone(), line))));

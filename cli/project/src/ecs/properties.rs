@@ -7,7 +7,7 @@ use drydock_client::load::tree::{Member, Node, Value as Tree};
 use serde_json::{Map, Value, json};
 
 use super::blanks::{Blank, Piece, is_capitals};
-use super::document::Document;
+use super::document::{Document, Form};
 use crate::names::{capitalized, has_word, pascal_case, words};
 
 /// The properties whose names differ from the API's in more than their first letter.
@@ -120,9 +120,23 @@ pub(super) struct Converter<'a> {
     pub pointer: String,
     /// The line of each value, by its pointer.
     pub lines: BTreeMap<String, u32>,
+    /// What has become of each text that isn't taken as it is, by its line and the text.
+    pub expressions: BTreeMap<(u32, String), Value>,
 }
 
-impl Converter<'_> {
+impl<'a> Converter<'a> {
+    pub(super) fn new(document: &'a Document, parameters: &'a mut Parameters, form: Form) -> Self {
+        let pointer = if form == Form::Service { "Service" } else { "TaskDefinition" }.to_owned();
+        Self {
+            document,
+            parameters,
+            omissions: Vec::new(),
+            pointer,
+            lines: BTreeMap::new(),
+            expressions: BTreeMap::new(),
+        }
+    }
+
     /// `path` has the names of the properties that lead to the value. Empty values are left out, as GitHub's action does.
     pub(super) fn value(&mut self, node: &Node, path: &[&str]) -> Option<Value> {
         match &node.value {
@@ -132,12 +146,12 @@ impl Converter<'_> {
                 Some(i64::try_from(*number).map_or_else(|_| number.to_string().into(), Value::from))
             }
             Tree::Float(number) => Some((*number).into()),
-            Tree::Text(text) => self.text(text, node.at.line, path, false),
+            Tree::Text(text) => self.noted(text, node.at.line, path, false),
             Tree::List(items) => {
                 let mut list = Vec::new();
                 for item in items {
                     list.extend(self.step(&list.len().to_string(), item.at.line, |converter| match &item.value {
-                        Tree::Text(text) => converter.text(text, item.at.line, path, true),
+                        Tree::Text(text) => converter.noted(text, item.at.line, path, true),
                         _ => converter.value(item, path),
                     }));
                 }
@@ -173,6 +187,17 @@ impl Converter<'_> {
         let value = convert(self);
         self.lines.extend(value.as_ref().map(|_| (self.pointer.clone(), line)));
         self.pointer.truncate(length);
+        value
+    }
+
+    fn noted(&mut self, text: &str, line: u32, path: &[&str], is_item: bool) -> Option<Value> {
+        let value = self.text(text, line, path, is_item);
+        let is_kept =
+            text.is_empty() || value.as_ref().is_some_and(|value| *value == self.document.blanks.restored(text));
+        // No invented image can be pulled, so the user had better be asked for one.
+        if !is_kept && path.last() != Some(&"Image") {
+            self.expressions.insert((line, text.to_owned()), value.clone().unwrap_or_default());
+        }
         value
     }
 

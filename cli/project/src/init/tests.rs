@@ -479,3 +479,16 @@ fn a_check_does_not_pass_over_a_broken_template() {
     assert!(check("templates").unwrap_err().to_string().contains("production.yaml: "));
     assert!(check("templates/staging.yaml").is_ok());
 }
+
+#[test]
+fn a_unit_is_skipped_only_for_certain() {
+    for (skip, expected) in [
+        (r#""a" != "b""#, true),
+        (r#"get_env("STAGE", "dev") != "prod""#, false),
+        (r#""${get_env("STAGE")}-eu" != "prod-eu""#, false),
+    ] {
+        let folder = tempfile::tempdir().unwrap();
+        std::fs::write(folder.path().join("terragrunt.hcl"), format!("skip = {skip}")).unwrap();
+        assert_eq!(crate::terragrunt::Unit::read(folder.path()).is_skipped, expected, "{skip}");
+    }
+}

@@ -5,6 +5,7 @@ mod copy;
 mod facts;
 mod needs;
 mod omissions;
+mod requests;
 mod supply;
 mod survey;
 mod tasks;
@@ -31,7 +32,9 @@ use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 use self::copy::{LEFT_OUT, NESTED_STACK};
 use self::facts::Created;
 use self::omissions::{Omission, Omissions, Refusal};
+pub use self::requests::read_request;
 use self::supply::Supplied;
+use self::tasks::Registered;
 use super::progress::Progress;
 use super::{Deployed, Site, files};
 
@@ -142,7 +145,7 @@ async fn deploy_what_can_be(
     let mut attempt = Attempt { number: 1, progress, refusals: Vec::new() };
     loop {
         supply::write_roots(wanted, &copy.roots)?;
-        let outcome = Box::pin(deploy_stack(wanted, &copy.scope.region, &omissions.all, &mut attempt, site)).await;
+        let outcome = Box::pin(deploy_stack(wanted, copy, &omissions.all, &mut attempt, site)).await;
         let refusals = std::mem::take(&mut attempt.refusals);
         let findings = if refusals.is_empty() { Vec::new() } else { omissions::examine(wanted, copy)? };
         if outcome.is_ok() || attempt.number == ATTEMPTS_MAX || !omissions.extend(&refusals, &findings, copy) {
@@ -159,13 +162,13 @@ async fn deploy_what_can_be(
 
 async fn deploy_stack(
     wanted: &Wanted,
-    region: &str,
+    copy: &Supplied,
     omissions: &[Omission],
     attempt: &mut Attempt,
     site: &Site,
 ) -> Result<Value, Failure> {
     let context = &wanted.context;
-    let name = &wanted.name;
+    let (name, region) = (&wanted.name, copy.scope.region.as_str());
     let digest = files::digest(&(&wanted.body, &wanted.files, &wanted.parameters));
     let mut records: Vec<Record> = files::read_json(&records_file(site))?;
     let record = records.iter_mut().find(|record| record.name == *name && record.region == region);
@@ -200,7 +203,7 @@ async fn deploy_stack(
     // A stack that has never worked has nothing to return to. Without a rollback, it also meets all its refusals at once.
     let no_rollback =
         matches!(description["StackStatus"].as_str(), Some("REVIEW_IN_PROGRESS" | "CREATE_FAILED" | "UPDATE_FAILED"));
-    let (sender, definitions) = unbounded_channel();
+    let (sender, registered) = unbounded_channel();
     let executing = async {
         let mut watcher = Watcher::new(context.screen);
         watcher.collector = Some(Collector::new(sender, &mut attempt.refusals));
@@ -212,7 +215,7 @@ async fn deploy_stack(
         attempt.progress.conclude();
         Ok::<_, Failure>(description)
     };
-    let supplying = tasks::supply_registered(definitions, &context.client, region, site);
+    let supplying = tasks::supply_registered(registered, &context.client, copy, site);
     Ok(tokio::try_join!(Box::pin(executing), Box::pin(supplying))?.0)
 }
 
@@ -294,17 +297,17 @@ struct Collector<'a> {
     refusals: &'a mut Vec<Refusal>,
     /// They are held back until a service begins, because the stack may not have created its own secrets before.
     definitions: Vec<String>,
-    sender: UnboundedSender<String>,
+    sender: UnboundedSender<Registered>,
 }
 
 impl<'a> Collector<'a> {
-    const fn new(sender: UnboundedSender<String>, refusals: &'a mut Vec<Refusal>) -> Self {
+    const fn new(sender: UnboundedSender<Registered>, refusals: &'a mut Vec<Refusal>) -> Self {
         Self { paths: BTreeMap::new(), refusals, definitions: Vec::new(), sender }
     }
 
     fn release_definitions(&mut self) {
         // The receiver ends only together with the deployment.
-        self.definitions.drain(..).for_each(|arn| drop(self.sender.send(arn)));
+        self.definitions.drain(..).for_each(|arn| drop(self.sender.send(Registered::Definition(arn))));
     }
 
     /// Returns whether the event is a refusal.
@@ -329,6 +332,7 @@ impl<'a> Collector<'a> {
                 return true;
             }
             (tasks::DEFINITION_TYPE, "CREATE_COMPLETE" | "UPDATE_COMPLETE") => self.definitions.push(physical_id),
+            (tasks::CLUSTER_TYPE, "CREATE_COMPLETE") => drop(self.sender.send(Registered::Cluster(physical_id))),
             (SERVICE_TYPE, _) => self.release_definitions(),
             _ => {}
         }

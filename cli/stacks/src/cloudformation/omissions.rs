@@ -5,7 +5,7 @@ use drydock_check::offline::Outside;
 use drydock_client::failure::Failure;
 use drydock_cloudformation::{is_supported, placeholder};
 use drydock_kit::resources::{items, text};
-use drydock_proto::control::{Finding, FindingResource};
+use drydock_proto::control::{Finding, FindingResource, Verdict};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -53,8 +53,10 @@ impl Refusal {
     ) -> Option<FindingResource> {
         let instance = copy.survey.instances.iter().find(|instance| instance.path == self.path)?;
         let declaration = TemplateFile::new(wanted, instance, site).declaration(&self.id)?;
-        let mut refused = findings.iter().filter(|one| one.name == INVALID).filter_map(|one| one.resource.as_ref());
-        let mut resource = refused.find(|resource| resource.logical_id == self.id).cloned().unwrap_or_default();
+        let mut refused =
+            findings.iter().filter(|one| one.verdict() != Verdict::Hint).filter_map(|one| one.resource.as_ref());
+        let mut resource =
+            refused.find(|one| one.logical_id == self.id && !one.field.is_empty()).cloned().unwrap_or_default();
         drydock_check::place(&mut resource, &declaration);
         Some(resource)
     }

@@ -1,18 +1,44 @@
-//! Supplies the secrets, parameters, files and log groups that a stack's tasks need in order to start.
+//! Supplies the secrets, parameters, files, log groups and machines that a stack's tasks need in order to start.
+
+use std::collections::BTreeSet;
 
 use drydock_client::client::{Client, Kind};
 use drydock_client::failure::Failure;
+use drydock_client::output::words::name_of;
 use drydock_kit::resources::{camel, items, text};
 use drydock_proto::ecs::{DescribeTaskDefinitionRequest, TaskDefinition};
 use drydock_stand_ins::Surroundings;
 use serde_json::{Value, json};
 use tokio::sync::mpsc::UnboundedReceiver;
 
+use super::SERVICE_TYPE;
 use super::supply::Supplied;
-use super::survey::Survey;
+use super::survey::{Survey, is_own};
 use crate::Site;
 
 pub(super) const DEFINITION_TYPE: &str = "AWS::ECS::TaskDefinition";
+pub(super) const CLUSTER_TYPE: &str = "AWS::ECS::Cluster";
+/// The types by which a stack brings its own machines.
+const MACHINE_TYPES: [&str; 3] =
+    ["AWS::AutoScaling::AutoScalingGroup", "AWS::EC2::Instance", "AWS::ECS::CapacityProvider"];
+
+/// Something that the stack has just created.
+pub(super) enum Registered {
+    /// By its ARN.
+    Definition(String),
+    /// By its name.
+    Cluster(String),
+}
+
+/// The clusters whose services need container instances from outside the stack. Its own clusters have no names yet.
+fn clusters_without_machines(survey: &Survey) -> BTreeSet<String> {
+    if survey.resources().any(|(_, resource)| MACHINE_TYPES.contains(&resource.type_name.as_str())) {
+        return BTreeSet::new();
+    }
+    let services =
+        survey.resources().filter(|(_, one)| one.type_name == SERVICE_TYPE && one.properties["LaunchType"] == "EC2");
+    services.filter_map(|(_, service)| Some(name_of(service.properties["Cluster"].as_str()?).to_owned())).collect()
+}
 
 /// The parts of a task definition that name something outside the stack.
 fn outside_parts(survey: &Survey, properties: &Value) -> Value {
@@ -56,20 +82,32 @@ pub(super) async fn supply_planned(surroundings: &Surroundings, copy: &Supplied)
             surroundings.supply_tasks(&copy.scope.region, &definition).await?;
         }
     }
+    for cluster in clusters_without_machines(&copy.survey).iter().filter(|name| !copy.survey.creates("ecs", name)) {
+        surroundings.supply_instances(&copy.scope.region, cluster).await?;
+    }
     Ok(())
 }
 
 /// Supplies the rest while the stack waits for its services, such as the values of its own empty secrets.
 pub(super) async fn supply_registered(
-    mut arns: UnboundedReceiver<String>,
+    mut all: UnboundedReceiver<Registered>,
     client: &Client,
-    region: &str,
+    copy: &Supplied,
     site: &Site,
 ) -> Result<(), Failure> {
-    while let Some(arn) = arns.recv().await {
-        let request = DescribeTaskDefinitionRequest { task_definition: Some(arn), ..Default::default() };
-        if let Some(definition) = client.ask(Kind::Read, request).await?.task_definition {
-            site.surroundings().await?.supply_tasks(region, &definition).await?;
+    let (region, bare) = (&copy.scope.region, clusters_without_machines(&copy.survey));
+    while let Some(registered) = all.recv().await {
+        match registered {
+            Registered::Definition(arn) => {
+                let request = DescribeTaskDefinitionRequest { task_definition: Some(arn), ..Default::default() };
+                if let Some(definition) = client.ask(Kind::Read, request).await?.task_definition {
+                    site.surroundings().await?.supply_tasks(region, &definition).await?;
+                }
+            }
+            Registered::Cluster(name) if bare.iter().any(|known| *known == name || is_own(known)) => {
+                site.surroundings().await?.supply_instances(region, &name).await?;
+            }
+            Registered::Cluster(_) => {}
         }
     }
     Ok(())

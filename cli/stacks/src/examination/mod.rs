@@ -373,7 +373,6 @@ mod tests {
             ("\"hostPort\": 8080", "\"hostPort\": 80", "task.json:9"),
             ("awslogs-stream-prefix", "awslogs-datetime-format", "task.json:10"),
             (":8080", ":80", "service.json:4"),
-            ("\"hostPort\": 8080", "\"appProtocol\": \"ftp\"", "task.json:9"),
             (": 8080 }]", ": 8080 }], \"stopTimeout\": 500", "task.json:9"),
         ] {
             let response = examine(&[

@@ -37,6 +37,9 @@ impl Visit<'_> {
                 true => self.find_secret(arn).await?,
                 false => self.find_stored(Kind::Secret, arn).await?,
             };
+            // The ARN that has replaced another account's ends with random characters, which no user could name in `values`.
+            let stand_in = found.as_ref().filter(|found| found.text("description") == DESCRIPTION && found.arn == arn);
+            let name = stand_in.map_or(name, |stand_in| stand_in.name.clone());
             self.fill(&format!("secret.{name}"), Kind::Secret, found, &name, Some(&content(keys))).await?;
         }
         // A task reads all parameters in its own region.

@@ -438,6 +438,6 @@ mod tests {
     fn a_derived_key_is_the_hmac_of_its_purpose() {
         let derived = vault(ONE).derive("drydock disk").remove(0);
         assert_eq!(vec![derived.name()], vault(ONE).ids());
-        assert_eq!(hex::encode(&derived.bytes), "1074f37d4fd7782f340aced53a353b236aeae5e7ec63b3c0d522b4e2c6e370d4");
+        assert_eq!(hex::encode(derived.bytes), "1074f37d4fd7782f340aced53a353b236aeae5e7ec63b3c0d522b4e2c6e370d4");
     }
 }

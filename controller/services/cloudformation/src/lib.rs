@@ -58,7 +58,7 @@ pub use skipped::{SKIP_UNSUPPORTED, is_supported, placeholders};
 pub use template::include::Includes;
 pub use template::packaging::Artifact;
 pub use template::parameters::is_hidden;
-pub use template::text::{to_json, to_tree};
+pub use template::text::{COMBINED, to_json, to_tree};
 pub use template::unsupported::Unsupported;
 pub use template::{TEMPLATE_BYTES_MAX, Template};
 pub use types::custom::{CustomResponse, RESPOND, RESPONSE_BYTES_MAX, RESPONSE_PATH};

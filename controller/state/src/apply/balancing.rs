@@ -68,28 +68,11 @@ impl Apply<'_> {
                     .to_owned(),
             }).at("targetGroupArn");
         };
-        let alone = |arn: &str| {
-            format!("The target group with targetGroupArn {arn} does not have an associated load balancer.")
-        };
         if load_balancer_of(self.state, self.scope, &group).is_none() {
             return refused(Origin::Given(Premise::Resource(arn.into())), alone(arn)).at("targetGroupArn");
         }
         if let Some(advanced) = &balancer.advanced_configuration {
-            let other = advanced.alternate_target_group_arn();
-            let found = target_group(self.state, self.scope, other);
-            // Without a load balancer, the group fails a deployment instead of this request.
-            let is_accepted = found.is_some_and(|group| {
-                self.schema >= SCHEMA_KEPT_DATA || load_balancer_of(self.state, self.scope, &group).is_some()
-            });
-            if !is_accepted {
-                return refused(Origin::missing(other), alone(other));
-            }
-            // An empty one counts as none.
-            let rules = [advanced.production_listener_rule(), advanced.test_listener_rule()];
-            let mut rules = rules.into_iter().enumerate().filter(|(at, rule)| *at == 0 || !rule.is_empty());
-            if let Some((_, rule)) = rules.find(|(_, rule)| !is_there(self.state, self.scope, rule)) {
-                return refused(Origin::missing(rule), format!("The listener rule {rule} does not exist."));
-            }
+            self.check_alternate(advanced).at("advancedConfiguration")?;
         }
         if name.is_empty() {
             return refused(Aws, "Container Name can not be blank.".to_owned());
@@ -130,6 +113,26 @@ impl Apply<'_> {
                      specified in the task definition."
                 ),
             ).at("targetGroupArn");
+        }
+        Ok(())
+    }
+
+    fn check_alternate(&self, advanced: &ecs::AdvancedConfiguration) -> Result<(), AwsError> {
+        let refused = |origin, text: String| Err(AwsError::invalid_parameter(origin, text));
+        let other = advanced.alternate_target_group_arn();
+        let found = target_group(self.state, self.scope, other);
+        // Without a load balancer, the group fails a deployment instead of this request.
+        let is_accepted = found.is_some_and(|group| {
+            self.schema >= SCHEMA_KEPT_DATA || load_balancer_of(self.state, self.scope, &group).is_some()
+        });
+        if !is_accepted {
+            return refused(Origin::missing(other), alone(other));
+        }
+        // An empty one counts as none.
+        let rules = [advanced.production_listener_rule(), advanced.test_listener_rule()];
+        let mut rules = rules.into_iter().enumerate().filter(|(at, rule)| *at == 0 || !rule.is_empty());
+        if let Some((_, rule)) = rules.find(|(_, rule)| !is_there(self.state, self.scope, rule)) {
+            return refused(Origin::missing(rule), format!("The listener rule {rule} does not exist."));
         }
         Ok(())
     }
@@ -260,4 +263,8 @@ fn mode_name(mode: ecs::NetworkMode) -> &'static str {
         ecs::NetworkMode::None => "none",
         _ => "bridge",
     }
+}
+
+fn alone(arn: &str) -> String {
+    format!("The target group with targetGroupArn {arn} does not have an associated load balancer.")
 }

@@ -245,3 +245,14 @@ fn the_manual_lists_exactly_the_types_that_exist() {
         kinds.map(|kind| kind.name.to_owned()).filter(|name| name.starts_with("AWS::")).collect();
     assert_eq!(Vec::from_iter(listed.symmetric_difference(&known)), [""; 0]);
 }
+
+/// A stack stores these lines in the reasons of its failures, so old logs need them as they were.
+#[test]
+fn a_template_that_is_no_yaml_without_its_tabs_has_no_lines() {
+    let json =
+        |text: &str| format!("{{\"Description\": \"{text}\",\n\t\"Resources\": {{\"A\": {{\"Type\": \"A\"}}}}}}");
+    let yaml = "Description: |\n  \tfirst\n  second\nResources: {A: {Type: A}}".to_owned();
+    for (text, expected) in [(json("\\ud83d\\ude00"), Some(2)), (json("\u{80}"), None), (yaml, None)] {
+        assert_eq!(Template::parse(&text).unwrap().line_of(&["Resources".into(), "A".into()]), expected, "{text}");
+    }
+}

@@ -44,8 +44,9 @@ pub(crate) fn parse(text: &str) -> Result<(Value, Vec<String>), String> {
     if is_deeper(&parsed.0, DEPTH_MAX) { Err(too_deep()) } else { Ok(parsed) }
 }
 
-/// White space at the end of a template into which snippets were inserted. Its lines aren't those of any file, so none are reported.
-pub(super) const COMBINED: &str = "\t \t\n";
+/// White space at the end of a template that was put together from snippets or other files. Its lines aren't those of any file, so none
+/// are reported.
+pub const COMBINED: &str = "\t \t\n";
 
 /// Reads a file in JSON or YAML that a template refers to.
 ///
@@ -198,23 +199,6 @@ impl Builder {
             Some((Tree::List(items), _)) => items.push(node),
             Some((Tree::Object(members), Some((name, at)))) => members.push(Member { name, at, node }),
             _ => self.documents.push(node),
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_lines_that_apply_stores_stay_as_released() {
-        let json =
-            |description: &str| format!("{{\"Description\": \"{description}\",\n\t\"Resources\": {{\"A\": 1}}}}");
-        let yaml = "Description: |\n  \tfirst\n  second\nResources: {A: 1}".to_owned();
-        for (text, stored, shown) in [(json("\\ud83d\\ude00"), Some(2), 2), (json("\u{80}"), None, 2), (yaml, None, 4)]
-        {
-            let lines = (line_of(&text, &["Resources".into(), "A".into()]), resource_lines(&text)["A"]);
-            assert_eq!(lines, (stored, shown), "{text}");
         }
     }
 }
