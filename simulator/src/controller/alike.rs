@@ -7,7 +7,6 @@ use drydock_consensus::core::Input;
 use drydock_consensus::{RaftId, Standing};
 use drydock_leader::keys::Keys;
 use drydock_leader::level;
-use drydock_requests::Request;
 use drydock_state::command::{ParameterChange, SCHEMA, SCHEMA_RELEASED};
 use drydock_state::row::Sealed;
 use drydock_state::{Command, State};
@@ -115,9 +114,4 @@ impl Controller {
         }
         Some(command)
     }
-}
-
-/// Whether clients send such a request as a controller would complete it, with blobs, sealed bytes or effects that the entrance would refuse.
-pub(super) fn is_completed(request: &Request) -> bool {
-    matches!(request.name(), ("s3", "PutObject") | ("kms", "ImportKeyMaterial") | ("dynamodb", "CommitItems"))
 }

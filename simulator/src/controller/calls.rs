@@ -10,7 +10,7 @@ use drydock_requests::{Request, entrance};
 use drydock_services::ALL;
 use drydock_state::{Command, Millis, Outcome};
 
-use super::alike::is_completed;
+use super::clients::{caller_of, is_completed};
 use super::{Call, Controller, Out, Waits};
 use crate::shell::{self, Failure, RECORDER};
 
@@ -97,20 +97,6 @@ impl Controller {
         }
         self.out.push(Out::Answer(call, fate));
     }
-}
-
-/// A role configures the notifications of buckets, because they then wait for the leader's timer. Account settings need a principal.
-fn caller_of(command: &Command) -> &'static str {
-    if let Command::Call(call) = command
-        && let Some(Ok(request)) = Request::decode(&ALL, &call.operation, &call.request)
-        && request.name() == ("s3", "PutBucketNotificationConfiguration")
-    {
-        return "arn:aws:sts::000000000000:assumed-role/application/client";
-    }
-    if matches!(command, Command::PutAccountSetting(_) | Command::DeleteAccountSetting(_)) {
-        return "arn:aws:iam::000000000000:root";
-    }
-    "client"
 }
 
 pub(super) fn fate_of(error: &ProposeError) -> Fate {

@@ -3,6 +3,7 @@
 
 mod alike;
 mod calls;
+mod clients;
 mod clocks;
 mod file;
 mod planted;
